@@ -73,13 +73,13 @@ public sealed class DynamoHttp : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Check() is { Length: > 0 } error) throw new HttpStartException(error);
+        if (options.Validate() is { } error) throw new HttpStartException(error.Message);
         var address = await Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The HTTP port");
         var hasTls = secrets.Tls is not null;
         var kestrel = new KestrelServerOptions { AddServerHeader = false };
         if (hasTls) kestrel.ApplicationServices = HttpsServices.Value;
-        Limit(kestrel.Limits);
+        SetLimits(kestrel.Limits);
         // Latin-1 maps each header byte to one character; see HeaderText.
         kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
         kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
@@ -137,7 +137,7 @@ public sealed class DynamoHttp : IAsyncDisposable
     // The request line must fit a fully percent-encoded 4 KiB key, and the headers a 64 KiB context in base64. Body
     // size is limited while reading: Kestrel's own limit would close the connection before a client that is still
     // sending could read the 413.
-    private static void Limit(KestrelServerLimits limits)
+    private static void SetLimits(KestrelServerLimits limits)
     {
         limits.MaxRequestLineSize = MaxRequestLineBytes;
         limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
@@ -150,18 +150,16 @@ public sealed class DynamoHttp : IAsyncDisposable
         if (options.Host == "*") return IPAddress.Any;
         if (options.Host == "localhost") return IPAddress.Loopback;
         if (IPAddress.TryParse(options.Host.Trim('[', ']'), out var address)) return address;
+        var noAddress = $"Cannot listen on port {options.Port}: the host {options.Host} has no address.";
         try
         {
             var found = await Dns.GetHostAddressesAsync(options.Host).ConfigureAwait(false);
-            if (found.Length > 0) return found[0];
+            return found.Length > 0 ? found[0] : throw new HttpStartException(noAddress);
         }
         catch (Exception ex) when (ex is SocketException or ArgumentException)
         {
-            throw new HttpStartException(
-                $"Cannot listen on port {options.Port}: the host {options.Host} has no address.", ex);
+            throw new HttpStartException(noAddress, ex);
         }
-
-        throw new HttpStartException($"Cannot listen on port {options.Port}: the host {options.Host} has no address.");
     }
 
     internal static string DescribeBindFailure(HttpOptions options, Exception ex)

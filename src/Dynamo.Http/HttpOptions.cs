@@ -1,7 +1,4 @@
-using System.Diagnostics;
 using System.Net;
-using Dynamo.Telemetry;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -65,7 +62,9 @@ public sealed record HttpOptions
     public string Warning => WarningFor(Host, RequiresToken, Certificate is not null);
 
     /// <summary>Validates the options. Returns a message that lists all errors, or "" if they are valid.</summary>
-    public string Check()
+    public string Check() => Validate()?.Message ?? "";
+
+    internal DynamoError? Validate()
     {
         var errors = new List<string>();
         if (string.IsNullOrWhiteSpace(Host)) errors.Add("the host is empty");
@@ -75,9 +74,10 @@ public sealed record HttpOptions
         if (MaxConcurrentRequests is < 1 or > 1_000_000)
             errors.Add($"the limit of concurrent requests is {MaxConcurrentRequests} and must be 1 to 1000000");
         if (BearerToken is not null && string.IsNullOrWhiteSpace(BearerToken)) errors.Add("the bearer token is empty");
-        errors.AddRange(Tokens.Select(static token => token.Check()).Where(static error => error.Length > 0));
+        errors.AddRange(Tokens.Select(static token => token.Validate()?.Message).OfType<string>());
         if (Certificate is not null && string.IsNullOrWhiteSpace(Certificate)) errors.Add("the certificate's file is empty");
-        return errors.Count == 0 ? "" : $"The HTTP settings cannot be used: {string.Join("; ", errors)}.";
+        if (errors.Count == 0) return null;
+        return DynamoError.Invalid($"The HTTP settings cannot be used: {string.Join("; ", errors)}.");
     }
 
     /// <summary>Returns the host and port. The default of a record would print the token and the password.</summary>
@@ -96,93 +96,4 @@ public sealed record HttpOptions
 
     internal static bool IsLoopback(string host) =>
         host == "localhost" || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
-}
-
-/// <summary>The exception thrown when a server cannot start. The message names the port or setting.</summary>
-public sealed class HttpStartException : Exception
-{
-    public HttpStartException(string message)
-        : base(message)
-    {
-    }
-
-    public HttpStartException(string message, Exception? inner)
-        : base(message, inner)
-    {
-    }
-}
-
-/// <summary>An <see cref="ILogger"/> that forwards server errors and named events to the node's event log.</summary>
-/// <param name="say">Receives each event.</param>
-public sealed class HttpLog(Action<NodeEvent> say) : ILogger
-{
-    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
-
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
-
-    /// <summary>Logs an event. An <see cref="HttpLog"/> receives it intact; other loggers get its message.</summary>
-    internal static void Write(ILogger log, NodeEvent nodeEvent) => log.Log(
-        nodeEvent.Level >= EventLevel.Warning ? LogLevel.Warning : LogLevel.Information, default, nodeEvent, null, static (it, _) => it.Sentence);
-
-    public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-    {
-        if (state is NodeEvent own) say(own);
-        if (state is NodeEvent || !IsEnabled(logLevel)) return;
-        var level = logLevel >= LogLevel.Error ? EventLevel.Error : EventLevel.Warning;
-        if (eventId.Name is { } name)
-        {
-            say(new NodeEvent(level, name, "dynamo.http", formatter(state, exception)));
-            return;
-        }
-
-        var detail = exception is null ? "" : $"{exception.GetType().Name}: {exception.Message}";
-        say(new NodeEvent(level, EventNames.HttpFault, "dynamo.http", formatter(state, exception), ("fault", detail)));
-    }
-}
-
-/// <summary>Creates a server activity per HTTP request, parented by the <c>traceparent</c> header.</summary>
-/// <remarks>
-/// Kestrel runs without the host that would normally do this. Names and tags follow OpenTelemetry conventions. The
-/// route template is recorded instead of the path, which contains the key.
-/// </remarks>
-internal static class HttpTraces
-{
-    private static readonly ActivitySource Source = new(NodeMeter.Name, Build.Version);
-
-    /// <summary>Starts the activity and makes it current. Returns null if there is no listener.</summary>
-    public static Activity? Begin(HttpContext http)
-    {
-        if (!Source.HasListeners()) return null;
-        DistributedContextPropagator.Current.ExtractTraceIdAndState(http.Request.Headers, Header, out var parent, out var state);
-        ActivityContext.TryParse(parent, state, isRemote: true, out var context);
-        var activity = Source.StartActivity(http.Request.Method, ActivityKind.Server, context);
-        activity?.SetTag("http.request.method", http.Request.Method).SetTag("url.scheme", http.Request.Scheme);
-        return activity;
-    }
-
-    /// <summary>Names the current activity after the matched route.</summary>
-    public static void SetRoute(Route route, string[] segments)
-    {
-        if (Activity.Current is not { Kind: ActivityKind.Server } activity || activity.Source != Source) return;
-        var pattern = "/" + string.Join('/', segments.Select((segment, at) =>
-            at > 0 && at == route.BucketSegment ? "{bucket}" : at > 0 && at == route.KeySegment ? "{key}" : segment));
-        activity.DisplayName = $"{activity.OperationName} {pattern}";
-        activity.SetTag("http.route", pattern);
-    }
-
-    /// <summary>Records the response status and stops the activity.</summary>
-    public static void End(Activity? activity, HttpContext http)
-    {
-        if (activity is null) return;
-        activity.SetTag("http.response.status_code", http.Response.StatusCode);
-        if (http.Response.StatusCode >= 500) activity.SetStatus(ActivityStatusCode.Error);
-        activity.Dispose();
-    }
-
-    private static void Header(object? carrier, string name, out string? value, out IEnumerable<string>? values)
-    {
-        values = null;
-        value = ((IHeaderDictionary)carrier!)[name];
-    }
 }

@@ -1,4 +1,3 @@
-using Dynamo.Http;
 using Dynamo.Telemetry;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -18,7 +17,7 @@ namespace Dynamo.Riak;
 public sealed class DynamoRiak : IAsyncDisposable
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(5), DrainPollInterval = TimeSpan.FromMilliseconds(10);
-    private static readonly byte[] RejectionFrame = Frames.Of(Reply.Error("This node has too many open connections."));
+    private static readonly byte[] RejectionFrame = Frames.Encode(Reply.Error("This node has too many open connections."));
     private readonly KestrelServer _kestrel;
     private readonly RiakServerState _server;
     private readonly Secrets _secrets;
@@ -44,7 +43,7 @@ public sealed class DynamoRiak : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Check() is { Length: > 0 } error) throw new HttpStartException(error);
+        if (options.Validate() is { } error) throw new HttpStartException(error.Message);
         if (options is { RequireStartTls: true, Certificate: null })
             throw new HttpStartException(
                 $"Cannot serve Protocol Buffers on port {options.Port}: StartTLS is required, "

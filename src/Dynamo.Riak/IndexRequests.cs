@@ -1,5 +1,3 @@
-using Dynamo.Core;
-using Dynamo.Http;
 using Dynamo.Riak.Messages;
 using Google.Protobuf;
 
@@ -14,13 +12,13 @@ internal static class IndexRequests
     /// <summary>Sends the query's results. Returns false if the client is gone.</summary>
     public static async Task<bool> Find(Frames frames, INodePort node, RpbIndexReq request, CancellationToken cancel)
     {
-        if (Read(node, request, out var query) is { Length: > 0 } error) return await Send(frames, Reply.Error(error)).ConfigureAwait(false);
+        if (Read(node, request, out var query) is { } error) return await frames.Send(Reply.Error(error)).ConfigureAwait(false);
         var response = new RpbIndexResp();
         using var reservation = new ResponseBufferReservation();
         var (count, bytes, last) = (0L, 0L, default(IndexPlace));
         await foreach (var page in query.Pages(node, cancel).ConfigureAwait(false))
         {
-            if (page is not Matches matches) return await Send(frames, Reply.Failure(page)).ConfigureAwait(false);
+            if (page is not Matches matches) return await frames.Send(Reply.Failure(page)).ConfigureAwait(false);
             if (matches.Places.IsEmpty) continue;
             (count, last) = (count + matches.Places.Length, matches.Places[^1]);
             foreach (var match in matches.Places)
@@ -32,43 +30,42 @@ internal static class IndexRequests
 
             if (request.Stream)
             {
-                if (!await Send(frames, Reply.To(MessageCodes.Index, response)).ConfigureAwait(false)) return false;
+                if (!await frames.Send(Reply.To(MessageCodes.Index, response)).ConfigureAwait(false)) return false;
                 response = new RpbIndexResp();
             }
             else if (!reservation.TryGrow(bytes))
             {
-                return await Send(frames, Reply.Error("The result is too large to buffer; use stream or max_results.")).ConfigureAwait(false);
+                return await frames.Send(Reply.Error("The result is too large to buffer; use stream or max_results.")).ConfigureAwait(false);
             }
         }
 
         if (query.Continuation(count, last) is { } continuation) response.Continuation = ByteString.CopyFromUtf8(continuation);
         if (request.Stream) response.Done = true;
-        return await Send(frames, Reply.To(MessageCodes.Index, response)).ConfigureAwait(false);
+        return await frames.Send(Reply.To(MessageCodes.Index, response)).ConfigureAwait(false);
     }
 
-    private static string Read(INodePort node, RpbIndexReq request, out IndexQuery query)
+    private static DynamoError? Read(INodePort node, RpbIndexReq request, out IndexQuery query)
     {
         query = null!;
-        if (RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket) is { Length: > 0 } error) return error;
+        var error = RiakNames.BucketWithoutKey(node, request.Type, request.Bucket, out var bucket);
+        if (error is not null) return error;
         var (field, isRange) = (request.Index.ToStringUtf8(), request.Qtype == RpbIndexReq.Types.IndexQueryType.Range);
-        var missingField = field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase) ? ""
-            : !isRange ? request.HasKey ? "" : "key"
-            : !request.HasRangeMin ? "range_min" : !request.HasRangeMax ? "range_max" : "";
-        if (missingField.Length > 0) return Reply.MissingFieldMessage(missingField);
+        var missingField = field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase) ? null
+            : !isRange ? request.HasKey ? null : "key"
+            : !request.HasRangeMin ? "range_min" : !request.HasRangeMax ? "range_max" : null;
+        if (missingField is not null) return DynamoError.Invalid(Reply.MissingFieldMessage(missingField));
         error = IndexQuery.Read(
             bucket, field, (isRange ? request.RangeMin : request.Key).ToByteArray(), isRange ? request.RangeMax.ToByteArray() : null,
             request.TermRegex.ToStringUtf8(), request.Continuation.ToStringUtf8(), out query);
-        if (error.Length > 0) return error;
+        if (error is not null) return error;
         query = query with
         {
             MaxResults = request.HasMaxResults ? request.MaxResults : null,
             ReturnTerms = request.ReturnTerms,
             Timeout = ObjectRequests.Timeout(request.Timeout),
         };
-        return "";
+        return null;
     }
-
-    private static async Task<bool> Send(Frames frames, Reply reply) => await frames.Send(reply.Code, reply.Message).ConfigureAwait(false);
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 }

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using System.Text;
-using Dynamo.Core;
-using Dynamo.Http;
 using Dynamo.Riak.Messages;
 using Google.Protobuf;
 
@@ -13,7 +9,7 @@ internal static class ObjectRequests
     public static async Task<Reply> Get(INodePort node, RpbGetReq request)
     {
         var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
-        if (error.Length > 0) return Reply.Error(error);
+        if (error is not null) return Reply.Error(error);
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
         var quorums = new RiakQuorums(bucket, request.NVal);
@@ -53,8 +49,8 @@ internal static class ObjectRequests
         var generatedKey = request.HasKey ? null : ByteString.CopyFromUtf8(Vtag.Random());
         var error = RiakNames.Key(node, request.Type, request.Bucket, generatedKey ?? request.Key, out var key);
         Value value = null!;
-        if (error.Length == 0) error = RiakContents.Read(request.Content, out value);
-        if (error.Length > 0) return Reply.Error(error);
+        error ??= RiakContents.Read(request.Content, out value);
+        if (error is not null) return Reply.Error(error);
         if (request.Content.Value.Length > maxValueBytes)
             return Reply.Error($"The value exceeds the limit of {maxValueBytes} bytes.");
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
@@ -102,7 +98,7 @@ internal static class ObjectRequests
     public static async Task<Reply> Delete(INodePort node, RpbDelReq request)
     {
         var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
-        if (error.Length > 0) return Reply.Error(error);
+        if (error is not null) return Reply.Error(error);
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
         var quorums = new RiakQuorums(bucket, request.NVal);
@@ -127,7 +123,7 @@ internal static class ObjectRequests
             query = query with { Put = query.Put with { PW = query.Put.W.Or(bucket.W) } };
         DataTarget data = null!;
         var isData = bucket.DataType is not (null or DataKind.Counter);
-        if (isData && DataTarget.Resolve(node, key, out data) is { Length: > 0 } nameError) return Reply.Error(nameError);
+        if (isData && DataTarget.Resolve(node, key, out data) is { } nameError) return Reply.Error(nameError);
         var outcome = isData ? await data.Delete(request.Vclock.Memory, query.Get, query.Put).ConfigureAwait(false)
             : await node.Execute(new DeleteRequest(key, request.Vclock.Memory, query.Put, query.Get)).ConfigureAwait(false);
         // Some clients delete a missing key using another key's context, and Riak accepts that.
@@ -145,84 +141,4 @@ internal static class ObjectRequests
     private static bool IsZeroTimeout(bool isSet, uint milliseconds) => isSet && milliseconds == 0;
 
     private static ByteString Bytes(ReadOnlyMemory<byte> context) => UnsafeByteOperations.UnsafeWrap(context);
-}
-
-/// <summary>Converts between values and RpbContent, using the same metadata layout as the HTTP API.</summary>
-internal static class RiakContents
-{
-    /// <summary>Converts a message to a value. Returns an error message, or "".</summary>
-    public static string Read(RpbContent content, out Value value)
-    {
-        var metadata = new ValueMetadataBuilder();
-        value = null!;
-        foreach (var pair in content.Usermeta)
-        {
-            var name = pair.Key.ToStringUtf8();
-            if (name.StartsWith(StoredHeader.Prefix, StringComparison.Ordinal))
-                return $"The metadata name {name} is reserved.";
-            metadata.Add(name, Encoding.Latin1.GetString(pair.Value.Span));
-        }
-
-        foreach (var field in content.Indexes.GroupBy(static pair => pair.Key.ToStringUtf8().ToLowerInvariant()))
-            if (metadata.AddIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { Length: > 0 } error) return error;
-
-        var links = content.Links
-            .Select(static link => LinkHeader.Write(link.Bucket.Span, link.Key.Span, link.Tag.Span));
-        metadata.AddLinks(string.Join(", ", links));
-        if (content.Charset.Length > 0)
-            metadata.Add(StoredHeader.CharsetEntry, Encoding.Latin1.GetString(content.Charset.Span));
-        if (SingleValueHeaders.SingleContentType(content.ContentType.ToStringUtf8()) is not { } type)
-            return "The value has several content types; only one is allowed.";
-        value = new Value
-        {
-            Body = content.Value.Memory,
-            ContentType = type.Length == 0 ? Value.DefaultContentType : type,
-            ContentEncoding = content.ContentEncoding.ToStringUtf8(),
-            Metadata = metadata.Build(),
-        };
-        return value.Check();
-    }
-
-    /// <summary>Converts live siblings, newest first as in Riak, because some clients use only the first.</summary>
-    public static IEnumerable<RpbContent> Write(ImmutableArray<Sibling> siblings, bool withoutValue) =>
-        siblings.Length == 1 ? [Write(siblings[0], withoutValue)]
-        : siblings.OrderByDescending(static sibling => sibling.Timestamp).Select(one => Write(one, withoutValue));
-
-    private static RpbContent Write(Sibling sibling, bool withoutValue)
-    {
-        const long microseconds = 1_000_000;
-        var value = sibling.Value!;
-        var latin = StoredHeader.Latin(value);
-        var content = new RpbContent
-        {
-            Value = withoutValue ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(value.Body),
-            ContentType = ByteString.CopyFromUtf8(value.ContentType),
-            Vtag = ByteString.CopyFromUtf8(Vtag.Of(sibling.Dot)),
-            LastMod = (uint)Math.Clamp(sibling.Timestamp / microseconds, 0, uint.MaxValue),
-            LastModUsecs = (uint)(Math.Max(0, sibling.Timestamp) % microseconds),
-        };
-        if (value.ContentEncoding.Length > 0) content.ContentEncoding = ByteString.CopyFromUtf8(value.ContentEncoding);
-        foreach (var (name, text) in value.Metadata)
-        {
-            var isLatin = latin.Contains(name);
-            if (name == StoredHeader.CharsetEntry)
-                content.Charset = ByteString.CopyFrom(HeaderText.Bytes(text, isLatin));
-            else if (!name.StartsWith(StoredHeader.Prefix, StringComparison.Ordinal))
-                content.Usermeta.Add(Pair(name, HeaderText.Bytes(text, isLatin)));
-            else
-                foreach (var term in IndexText.TermsOf(name, text, isLatin, out var field)) content.Indexes.Add(Pair(field, term));
-        }
-
-        foreach (var (bucket, key, tag) in LinkHeader.ToKeys(LinkHeader.Of(value)))
-            content.Links.Add(new RpbLink
-            {
-                Bucket = ByteString.CopyFrom(bucket),
-                Key = ByteString.CopyFrom(key),
-                Tag = ByteString.CopyFrom(tag),
-            });
-        return content;
-    }
-
-    private static RpbPair Pair(string name, byte[] value) =>
-        new() { Key = ByteString.CopyFromUtf8(name), Value = ByteString.CopyFrom(value) };
 }

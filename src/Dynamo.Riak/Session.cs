@@ -1,9 +1,6 @@
 using System.IO.Pipelines;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Text;
-using Dynamo.Core;
-using Dynamo.Http;
 using Dynamo.Riak.Messages;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Connections;
@@ -35,7 +32,7 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
             .Register(() => _input.CancelPendingRead());
         try
         {
-            while (await _frames.Next(mayIdle: MayIdle).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
+            while (await _frames.ReadHeader(mayIdle: MayIdle).ConfigureAwait(false) is { } head && await Serve(head).ConfigureAwait(false))
             {
             }
         }
@@ -79,7 +76,7 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
 
         if (grant != Grant.Anonymous && !AwaitsTls) _slot?.MarkActive();
         if (CheckAdmission(head, grant) is { } rejection) return await SkipAndReply(head, rejection).ConfigureAwait(false);
-        if (!server.Begin(out var overloaded)) return await _frames.Skip(head).ConfigureAwait(false) && await Send(Reply.Error(overloaded)).ConfigureAwait(false);
+        if (server.Begin() is { } error) return await SkipAndReply(head, Reply.Error(error)).ConfigureAwait(false);
         try
         {
             return await Dispatch(head).ConfigureAwait(false);
@@ -110,7 +107,7 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
             return Reply.Error(_tls is null && server.Secrets.Tls is not null
                 ? StartTlsFirst
                 : "This node requires a token: authenticate with it as the password first.");
-        if (grant.Authorize(needed) is { Length: > 0 } denied) return Reply.Error($"Permission denied: {denied}");
+        if (grant.Authorize(needed) is { } denied) return Reply.Error($"Permission denied: {denied.Message}");
         if (MessageCodes.RequiredRight(head.Code) is null) return Unknown(head);
         var accessesKeys = head.Code is MessageCodes.Get or MessageCodes.Put or MessageCodes.Delete or MessageCodes.GetCounter or MessageCodes.UpdateCounter
             or MessageCodes.FetchData or MessageCodes.UpdateData or MessageCodes.Index;
@@ -153,7 +150,8 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
                 ServerVersion = ByteString.CopyFromUtf8(StatsEndpoint.RiakVersion),
             })),
             // Clients that use TLS always authenticate.
-            MessageCodes.Authenticate when server.Secrets is { RequiresToken: true } or { Tls: not null } => Handle(head, RpbAuthReq.Parser, Authenticate),
+            MessageCodes.Authenticate when server.Secrets is { RequiresToken: true } or { Tls: not null } =>
+                Handle(head, RpbAuthReq.Parser, Authenticate),
             MessageCodes.StartTls when _tls is null => StartTls(head),
             MessageCodes.MapReduce => SkipAndReply(
                 head,
@@ -165,19 +163,25 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
 
     private async Task<bool> Handle<T>(RiakFrameHeader head, MessageParser<T> parser, Func<T, Task<Reply>> handler)
         where T : class, IMessage<T> =>
-        await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await Send(await handler(request).ConfigureAwait(false)).ConfigureAwait(false);
+        await _frames.ReadMessage(head, parser).ConfigureAwait(false) is { } request
+            && await Send(await handler(request).ConfigureAwait(false)).ConfigureAwait(false);
 
     private async Task<bool> Stream<T>(RiakFrameHeader head, MessageParser<T> parser, Func<T, Task<bool>> handler)
         where T : class, IMessage<T> =>
-        await _frames.Message(head, parser).ConfigureAwait(false) is { } request && await handler(request).ConfigureAwait(false);
+        await _frames.ReadMessage(head, parser).ConfigureAwait(false) is { } request && await handler(request).ConfigureAwait(false);
 
-    private async Task<bool> SkipAndReply(RiakFrameHeader head, Reply reply) => await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
+    private async Task<bool> SkipAndReply(RiakFrameHeader head, Reply reply) =>
+        await _frames.Skip(head).ConfigureAwait(false) && await Send(reply).ConfigureAwait(false);
 
-    private async Task<bool> Send(Reply reply) => await _frames.Send(reply.Code, reply.Message).ConfigureAwait(false);
+    private ValueTask<bool> Send(Reply reply) => _frames.Send(reply);
 
     // Ping is the protocol's only probe, so it doubles as the readiness check.
-    private async Task<bool> Ping(RiakFrameHeader head) =>
-        await SkipAndReply(head, await HealthEndpoints.NotReadyReason(server.Node).ConfigureAwait(false) is { Length: > 0 } reason ? Reply.Error(reason) : Reply.To(MessageCodes.Ping)).ConfigureAwait(false);
+    private async Task<bool> Ping(RiakFrameHeader head)
+    {
+        var error = await HealthEndpoints.CheckReady(server.Node).ConfigureAwait(false);
+        var reply = error is null ? Reply.To(MessageCodes.Ping) : Reply.Error(error);
+        return await SkipAndReply(head, reply).ConfigureAwait(false);
+    }
 
     private Task<Reply> SetClientId(RpbClientId request)
     {
@@ -206,76 +210,4 @@ internal sealed class Session(ConnectionContext connection, RiakServerState serv
         _frames = new Frames(_input, PipeWriter.Create(_tls), server.Time);
         return true;
     }
-}
-
-/// <summary>The state shared by all Protocol Buffers connections of a node: limits, tokens and certificate.</summary>
-internal sealed class RiakServerState(INodePort node, HttpOptions options, Secrets secrets)
-{
-    // Allowance for the key, metadata, context and encoding overhead.
-    private const int MaxOverheadBytes = 256 << 10;
-    private volatile string _shutdownMessage = "";
-    private int _inFlight;
-
-    public INodePort Node { get; } = node;
-
-    public ILogger Log { get; } = options.Log;
-
-    public TimeProvider Time { get; } = options.Time;
-
-    public int MaxValueBytes { get; } = options.MaxValueBytes;
-
-    public int MaxMessageBytes => MaxValueBytes + MaxOverheadBytes;
-
-    public Secrets Secrets { get; } = secrets;
-
-    /// <summary>Whether a client must send StartTLS before any other message.</summary>
-    public bool RequiresTls { get; } = options.RequireStartTls;
-
-    public int InFlight => Volatile.Read(ref _inFlight);
-
-    /// <summary>Starts rejecting new requests.</summary>
-    public void Stop() => _shutdownMessage = $"{Node.Self} is stopping; other nodes take requests.";
-
-    /// <summary>Attempts to admit a request. On success, the caller must call <see cref="End"/>.</summary>
-    public bool Begin(out string rejection)
-    {
-        rejection = _shutdownMessage.Length > 0 ? _shutdownMessage
-            : Interlocked.Increment(ref _inFlight) > options.MaxConcurrentRequests ? "overload" : "";
-        if (rejection == "overload") Interlocked.Decrement(ref _inFlight);
-        return rejection.Length == 0;
-    }
-
-    public void End() => Interlocked.Decrement(ref _inFlight);
-}
-
-/// <summary>A response message and its code.</summary>
-/// <param name="Code">The response code.</param>
-/// <param name="Message">The message, or null if it has no fields.</param>
-internal readonly record struct Reply(byte Code, IMessage? Message = null)
-{
-    /// <summary>Creates the success response for a request code.</summary>
-    public static Reply To(byte request, IMessage? message = null) => new((byte)(request + 1), message);
-
-    /// <summary>Creates a Riak error response. Some clients match on the text.</summary>
-    public static Reply Error(string text) =>
-        new(MessageCodes.Error, new RpbErrorResp { Errmsg = ByteString.CopyFrom(text, Encoding.UTF8), Errcode = 0 });
-
-    /// <summary>Creates the error for a missing required field. Missing strings are treated as empty instead.</summary>
-    public static Reply MissingField(string part) => Error(MissingFieldMessage(part));
-
-    /// <inheritdoc cref="MissingField"/>
-    public static string MissingFieldMessage(string part) => $"The message has no {part}.";
-
-    /// <summary>Creates the error for a quorum that exceeds n_val.</summary>
-    public static Reply NValViolation(int n) => Error($"{{n_val_violation,{n}}}");
-
-    /// <summary>Maps an unsuccessful outcome to an error response.</summary>
-    public static Reply Failure(Outcome outcome) => outcome switch
-    {
-        Unavailable(var kind, var needed, var got, _) =>
-            Error($"{{{kind.ToString().ToLowerInvariant()}_val_unsatisfied,{needed},{got}}}"),
-        TimedOut => Error("timeout"),
-        Overloaded => Error("overload"),
-        _ => Error(outcome.Sentence),
-    };
 }

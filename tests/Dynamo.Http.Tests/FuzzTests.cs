@@ -47,7 +47,7 @@ public sealed class FuzzTests
         for (var i = 0; i < 20_000; i++)
         {
             var target = RequestTarget.Parse("/x?" + RandomText(random, 8));
-            if (OperationQuery.Read(target, 3, out var query) is { Length: > 0 } message)
+            if (OperationQuery.Parse(target, 3, out var query) is { Message: var message })
             {
                 rejected++;
                 Assert.InRange(message.Length, 10, 200);
@@ -72,8 +72,8 @@ public sealed class FuzzTests
             var body = i % 2 == 0 ? "{\"props\":{\"n_val\":" : "";
             for (var j = random.Next(8); j > 0; j--) body += words[random.Next(words.Length)];
             if (i % 2 == 0) body += "}}";
-            if (PropertiesEndpoint.Apply(Encoding.UTF8.GetBytes(body), BucketProperties.Standard, out var changed) is "")
-                _ = changed.Check();
+            if (PropertiesEndpoint.ParseUpdate(Encoding.UTF8.GetBytes(body), BucketProperties.Standard, out var changed) is null)
+                _ = changed.Validate();
         }
     }
 
@@ -100,7 +100,7 @@ public sealed class FuzzTests
             var (read, rejected) = seen.GetValueOrDefault(kind);
             try
             {
-                if (DataOperationParser.Read(document.RootElement, kind, out var operation) is { Length: > 0 } message)
+                if (DataOperationParser.Read(document.RootElement, kind, out var operation) is { Message: var message })
                 {
                     Assert.InRange(message.Length, 10, 400);
                     rejected++;

@@ -1,5 +1,3 @@
-using System.Text.Json;
-using Dynamo.Core;
 using Dynamo.Platform;
 
 namespace Dynamo.Http;
@@ -12,19 +10,16 @@ internal static class AdminEndpoints
         var status = await ctx.Node.Status().ConfigureAwait(false);
         var membership = (await ctx.Node.Membership().ConfigureAwait(false)).Value;
         var (node, ring) = (ctx.Node, ctx.Node.Ring);
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("name", node.Founding.ClusterName);
             json.WriteString("id", node.Founding.ClusterId);
             json.WriteString("self", node.Self.Name);
             json.WriteNumber("partitions", ring.PartitionCount);
             json.WriteNumber("target_n_val", node.Founding.TargetNVal);
-            json.WriteStartArray("members");
-            foreach (var member in ring.Members)
+            json.WriteObjects("members", ring.Members, member =>
             {
                 var reachability = status.Nodes.FirstOrDefault(n => n.Node == member.Node);
-                json.WriteStartObject();
                 json.WriteString("name", member.Node.Name);
                 json.WriteNumber("weight", member.Weight);
                 json.WriteString("zone", member.Zone);
@@ -32,14 +27,10 @@ internal static class AdminEndpoints
                 json.WriteBoolean("reachable", IsReachable(ctx, status, member.Node));
                 MembershipJson.WriteRoundTrip(json, reachability);
                 json.WriteString("url", reachability?.Url ?? "");
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
+            });
             json.WritePropertyName("membership");
             if (membership is null) json.WriteNullValue();
             else MembershipJson.Write(json, membership, node.Self, status);
-            json.WriteEndObject();
         }).ConfigureAwait(false);
     }
 
@@ -54,9 +45,8 @@ internal static class AdminEndpoints
     public static async Task Node(HttpRequestContext ctx)
     {
         var status = await ctx.Node.Status().ConfigureAwait(false);
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("name", ctx.Node.Self.Name);
             json.WriteNumber("pid", status.ProcessId);
             json.WriteBoolean("serving", status.Absence.Length == 0);
@@ -76,7 +66,8 @@ internal static class AdminEndpoints
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));
-            if (ctx.Node.Link?.Progress is { Problem.Length: > 0 } link) json.WriteString("link_problem", $"Replication to {link.Name} is delayed. {link.Problem}");
+            if (ctx.Node.Link?.Progress is { Problem.Length: > 0 } link)
+                json.WriteString("link_problem", $"Replication to {link.Name} is delayed. {link.Problem}");
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);
@@ -86,29 +77,18 @@ internal static class AdminEndpoints
             var reading = ctx.Node.Reading();
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
-            json.WriteStartArray("certificates");
-            foreach (var certificate in reading.Certificates)
+            json.WriteObjects("certificates", reading.Certificates, certificate =>
             {
-                json.WriteStartObject();
                 json.WriteString("listener", certificate.Listener);
                 json.WriteString("subject", certificate.Subject);
                 json.WriteString("not_after", certificate.NotAfter.UtcDateTime);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteStartArray("refused");
-            foreach (var refused in status.Refused)
+            });
+            json.WriteObjects("refused", status.Refused, refused =>
             {
-                json.WriteStartObject();
                 json.WriteString("name", refused.Node.Name);
                 json.WriteString("address", refused.Address);
                 json.WriteString("why", refused.Why);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
+            });
         }).ConfigureAwait(false);
     }
 
@@ -123,9 +103,8 @@ internal static class AdminEndpoints
             return;
         }
 
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("name", ctx.Node.Self.Name);
             json.WriteNumber("pairs", progress.Pairs);
             json.WriteNumber("pairs_of_repair", progress.PairsOfRepair);
@@ -133,7 +112,6 @@ internal static class AdminEndpoints
             json.WriteNumber("exchanges", progress.Exchanges);
             json.WriteNumber("failed", progress.Failed);
             json.WriteNumber("keys_repaired", progress.KeysRepaired);
-            json.WriteEndObject();
         }, isStart ? 202 : 200).ConfigureAwait(false);
     }
 
@@ -144,9 +122,8 @@ internal static class AdminEndpoints
         var n = ctx.Node.Properties(ctx.Bucket).NVal;
         var partition = ring.PartitionOf(ctx.Key);
         var list = ring.PreferenceList(partition, ring.Nodes.Length);
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
             json.WriteString("key", KeyText.Of(ctx.Key.Name));
             json.WriteNumber("n_val", n);
@@ -154,21 +131,12 @@ internal static class AdminEndpoints
             json.WriteString("position", ctx.Key.Position.ToString());
             WriteNodes("primaries", list.Take(n));
             WriteNodes("fallbacks", list.Skip(n));
-            json.WriteEndObject();
 
-            void WriteNodes(string name, IEnumerable<NodeId> nodes)
+            void WriteNodes(string name, IEnumerable<NodeId> nodes) => json.WriteObjects(name, nodes, node =>
             {
-                json.WriteStartArray(name);
-                foreach (var node in nodes)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("node", node.Name);
-                    json.WriteBoolean("reachable", IsReachable(ctx, status, node));
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            }
+                json.WriteString("node", node.Name);
+                json.WriteBoolean("reachable", IsReachable(ctx, status, node));
+            });
         }).ConfigureAwait(false);
     }
 
@@ -181,9 +149,8 @@ internal static class AdminEndpoints
             return;
         }
 
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("node", ctx.Node.Self.Name);
             json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
             json.WriteString("key", KeyText.Of(ctx.Key.Name));
@@ -192,18 +159,12 @@ internal static class AdminEndpoints
             json.WritePropertyName("record");
             if (local.Record is null) json.WriteNullValue();
             else RecordJson.Write(json, local.Record);
-            json.WriteStartArray("hints");
-            foreach (var hint in local.Hints)
+            json.WriteObjects("hints", local.Hints, hint =>
             {
-                json.WriteStartObject();
                 json.WriteString("owner", hint.Owner.Name);
                 json.WritePropertyName("record");
                 RecordJson.Write(json, hint.Record);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
+            });
         }).ConfigureAwait(false);
     }
 

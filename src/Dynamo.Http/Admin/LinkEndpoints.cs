@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -24,9 +23,8 @@ internal static class LinkEndpoints
             return;
         }
 
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("state", barrier.State switch
             {
                 LinkBarrierState.Running => "running",
@@ -37,7 +35,6 @@ internal static class LinkEndpoints
             json.WriteNumber("hints", barrier.Hints);
             json.WriteNumber("partitions_to_compare", barrier.Partitions);
             json.WriteNumber("behind_keys", barrier.Keys);
-            json.WriteEndObject();
         }).ConfigureAwait(false);
     }
 
@@ -55,11 +52,10 @@ internal static class LinkEndpoints
         }
 
         var origin = new ChangeOrigin(ctx.Node.Self, body.Text("by") ?? "", new Instant(ctx.Options.Time.GetUtcNow().ToUnixTimeMilliseconds() * 1000));
-        var error = Read(kind, body, current.Latest.Link, origin, out var change);
-        if (error.Length == 0) error = change.Check();
-        if (error.Length > 0)
+        var error = Read(kind, body, current.Latest.Link, origin, out var change) ?? change.Validate();
+        if (error is not null)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -70,52 +66,58 @@ internal static class LinkEndpoints
             return;
         }
 
-        var (status, rejection) = await StageAndCommit(ctx.Node, current, change, body.Force, isCheck: kind == "check").ConfigureAwait(false);
-        await (rejection.Length > 0 ? HttpResponses.Text(ctx, status, rejection) : WriteStatus(ctx, 202)).ConfigureAwait(false);
+        error = await StageAndCommit(ctx.Node, current, change, body.Force, kind == "check").ConfigureAwait(false);
+        var response = error is null ? WriteStatus(ctx, 202) : MembershipEndpoints.Reject(ctx, error);
+        await response.ConfigureAwait(false);
     }
 
-    private static string Read(string kind, MembershipBody body, ClusterLink? link, ChangeOrigin origin, out MembershipChange change)
+    private static DynamoError? Read(string kind, MembershipBody body, ClusterLink? link, ChangeOrigin origin, out MembershipChange change)
     {
         change = null!;
-        if (body.Text("name") is not { } name) return "\"name\" is missing: the local name for the remote cluster.";
+        if (body.Text("name") is not { } name)
+            return DynamoError.Invalid("\"name\" is missing: the local name for the remote cluster.");
         if (body.Text("address")?.Split(',').FirstOrDefault(static one => one.Trim() is var trimmed && (trimmed.Length == 0 || trimmed.Any(char.IsWhiteSpace))) is { } invalid)
-            return $"\"address\" contains the invalid address \"{invalid}\"; expected HOST:PORT, such as fra1:9001.";
+            return DynamoError.Invalid(
+                $"\"address\" contains the invalid address \"{invalid}\"; expected HOST:PORT, such as fra1:9001.");
         if (kind is "check" or "add")
         {
-            if (body.Text("cluster") is not { } cluster) return "\"cluster\" is missing: the remote cluster's id, from its /admin/link.";
-            if (body.Text("address") is not { } address) return "\"address\" is missing: the remote cluster's node addresses, from its /admin/link.";
-            if (!MembershipJson.TryDigest(body.Text("id") ?? "", out var id) || id == 0)
-                return "\"id\" must be 16 hexadecimal digits, randomly generated for this link and the same on both sides.";
+            if (body.Text("cluster") is not { } cluster)
+                return DynamoError.Invalid("\"cluster\" is missing: the remote cluster's id, from its /admin/link.");
+            if (body.Text("address") is not { } address)
+                return DynamoError.Invalid(
+                    "\"address\" is missing: the remote cluster's node addresses, from its /admin/link.");
+            if (!MembershipJson.TryParseDigest(body.Text("id") ?? "", out var id) || id == 0)
+                return DynamoError.Invalid(
+                    "\"id\" must be 16 hexadecimal digits, randomly generated for this link and the same on both sides.");
             change = new MembershipChange.Link(new ClusterLink(name, cluster, id, address), origin);
-            return "";
+            return null;
         }
 
         // An unknown link name becomes an Unlink, which is then rejected as "not linked".
         if (kind == "remove" || link?.Name != name) change = new MembershipChange.Unlink(name, origin);
         else change = new MembershipChange.Link(link with { IsPaused = kind == "pause", Address = body.Text("address") ?? link.Address }, origin);
-        return "";
+        return null;
     }
 
     // Commits only this change, never changes that another administrator has staged.
-    private static async Task<(int Status, string Error)> StageAndCommit(INodePort node, MembershipStatus current, MembershipChange change, bool force, bool isCheck)
+    private static async Task<DynamoError?> StageAndCommit(
+        INodePort node, MembershipStatus current, MembershipChange change, bool force, bool isDryRun)
     {
-        if (!current.Staged.IsEmpty) return (409, $"Membership changes are staged at {node.Self}: commit or clear them first.");
-        if (change is MembershipChange.Unlink { Name: var name } && current.Latest.Link?.Name != name) return (409, $"The cluster is not linked with {name}.");
-        var staged = await node.Stage(change, force).ConfigureAwait(false);
-        if (staged.Value is null) return (staged.IsReady ? 409 : 503, staged.Sentence);
+        if (!current.Staged.IsEmpty)
+            return DynamoError.Precondition(
+                $"Membership changes are staged at {node.Self}: commit or clear them first.");
+        if (change is MembershipChange.Unlink { Name: var name } && current.Latest.Link?.Name != name)
+            return new DynamoError(ErrorCode.NotFound, $"The cluster is not linked with {name}.");
+        if ((await node.Stage(change, force).ConfigureAwait(false)).ToError() is { } rejection) return rejection;
         var plan = await node.Plan().ConfigureAwait(false);
         if (plan.Value is { Changes: not [MembershipChange.Link or MembershipChange.Unlink] })
-            return (409, $"Another membership change was staged at {node.Self} concurrently: review the plan there and commit it.");
-        if (isCheck && plan.Value is not null)
-        {
-            await node.ClearStaged().ConfigureAwait(false);
-            return (202, "");
-        }
-
-        var committed = plan.Value is null ? plan : await node.Commit(PlanMark.Of(plan.Value)).ConfigureAwait(false);
-        if (committed.Value is not null) return (202, "");
-        await node.ClearStaged().ConfigureAwait(false);
-        return (committed.IsReady ? 409 : 503, committed.Sentence);
+            return DynamoError.Precondition(
+                $"Another membership change was staged at {node.Self} concurrently: "
+                + "review the plan there and commit it.");
+        var result = isDryRun || plan.Value is null ? plan
+            : await node.Commit(PlanMark.Of(plan.Value)).ConfigureAwait(false);
+        if (isDryRun || result.Value is null) await node.ClearStaged().ConfigureAwait(false);
+        return result.ToError();
     }
 
     private static async Task WriteStatus(HttpRequestContext ctx, int status)
@@ -129,19 +131,14 @@ internal static class LinkEndpoints
         }
 
         var nodes = (await node.Status().ConfigureAwait(false)).Nodes.Select(static at => at.Url);
-        await HttpResponses.Json(ctx, json =>
+        await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteStartObject();
             json.WriteString("self", node.Self.Name);
             json.WriteString("name", node.Founding.ClusterName);
             json.WriteString("id", node.Founding.ClusterId);
             json.WriteNumber("partitions", node.Founding.PartitionCount);
-            json.WriteStartArray("addresses");
-            foreach (var address in linkStatus.Addresses) json.WriteStringValue(address);
-            json.WriteEndArray();
-            json.WriteStartArray("urls");
-            foreach (var url in nodes.Where(static url => url.Length > 0)) json.WriteStringValue(url);
-            json.WriteEndArray();
+            json.WriteStrings("addresses", linkStatus.Addresses);
+            json.WriteStrings("urls", nodes.Where(static url => url.Length > 0));
             // Buckets that are not listed have their type's properties.
             json.WriteStartObject("buckets");
             foreach (var (bucket, properties) in linkStatus.Buckets) json.WriteString(bucket, properties);
@@ -149,7 +146,6 @@ internal static class LinkEndpoints
             json.WritePropertyName("link");
             if (current.Latest.Link is { } link) Write(json, link, linkStatus);
             else json.WriteNullValue();
-            json.WriteEndObject();
         }, status).ConfigureAwait(false);
     }
 
@@ -166,9 +162,7 @@ internal static class LinkEndpoints
         json.WriteNumber("behind_seconds", Math.Round(linkStatus.Behind.TotalSeconds, 3));
         json.WriteNumber("behind_keys", progress?.Keys ?? 0);
         json.WriteNumber("partitions_to_compare", progress?.Pairs ?? 0);
-        json.WriteStartArray("remote_unreachable");
-        foreach (var node in linkStatus.RemoteUnreachable) json.WriteStringValue(node.Name);
-        json.WriteEndArray();
+        json.WriteStrings("remote_unreachable", linkStatus.RemoteUnreachable.Select(static node => node.Name));
         json.WriteEndObject();
     }
 }

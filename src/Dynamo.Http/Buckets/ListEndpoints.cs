@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -22,11 +21,7 @@ internal static class ListEndpoints
     public static Task Keys(HttpRequestContext ctx) => ctx.Target.Query("keys") switch
     {
         "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, null),
-        _ => HttpResponses.Json(ctx, static json =>
-        {
-            json.WriteStartObject();
-            json.WriteEndObject();
-        }),
+        _ => HttpResponses.JsonObject(ctx, static json => { }),
     };
 
     /// <summary>Handles GET /riak/{bucket}: properties unless props=false, and keys if requested.</summary>
@@ -37,20 +32,18 @@ internal static class ListEndpoints
         return ctx.Target.Query("keys") switch
         {
             "true" or "stream" => List(ctx, ctx.Bucket, "keys", ctx.Target.Query("keys")!, props, propsFirst: true),
-            _ => HttpResponses.Json(ctx, json =>
+            _ => HttpResponses.JsonObject(ctx, json =>
             {
-                json.WriteStartObject();
                 if (props is not null) PropertiesEndpoint.Write(json, ctx.Bucket, props);
-                json.WriteEndObject();
             }),
         };
     }
 
-    private static async Task List(HttpRequestContext ctx, string? bucket, string label, string mode, BucketProperties? props, bool propsFirst = false)
+    private static async Task List(HttpRequestContext ctx, string? bucket, string field, string mode, BucketProperties? props, bool propsFirst = false)
     {
-        if (OperationQuery.Timeout(ctx.Target, out var timeout) is { Length: > 0 } error)
+        if (OperationQuery.ParseTimeout(ctx.Target, out var timeout) is { } error)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -62,16 +55,16 @@ internal static class ListEndpoints
         }
 
         var pages = ctx.Node.List(new ListRequest(bucket, timeout), ctx.Aborted);
-        await (mode == "stream" ? Stream(ctx, pages, label, props, propsFirst) : SendBuffered(ctx, pages, label, props)).ConfigureAwait(false);
+        await (mode == "stream" ? Stream(ctx, pages, field, props, propsFirst) : SendBuffered(ctx, pages, field, props)).ConfigureAwait(false);
     }
 
-    private static async Task SendBuffered(HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props)
+    private static async Task SendBuffered(HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string field, BucketProperties? props)
     {
         using var reservation = new ResponseBufferReservation();
         var body = new ArrayBufferWriter<byte>(1024);
         var json = HttpResponses.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
-        Begin(json, ctx.Bucket, label, props);
+        Begin(json, ctx.Bucket, field, props);
         await foreach (var page in pages.WithCancellation(ctx.Aborted))
         {
             if (page is not Listing listing)
@@ -80,11 +73,11 @@ internal static class ListEndpoints
                 return;
             }
 
-            foreach (var name in listing.Names) json.WriteStringValue(Text(label, name.Span));
+            foreach (var name in listing.Names) json.WriteStringValue(FormatName(field, name.Span));
             json.Flush();
             if (!reservation.TryGrow(body.WrittenCount))
             {
-                await HttpResponses.Text(ctx, 503, $"The list is too large to buffer; use {label}=stream.").ConfigureAwait(false);
+                await HttpResponses.Text(ctx, 503, $"The list is too large to buffer; use {field}=stream.").ConfigureAwait(false);
                 return;
             }
 
@@ -98,7 +91,7 @@ internal static class ListEndpoints
     }
 
     private static async Task Stream(
-        HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string label, BucketProperties? props, bool propsFirst)
+        HttpRequestContext ctx, IAsyncEnumerable<Outcome> pages, string field, BucketProperties? props, bool propsFirst)
     {
         var hasStarted = false;
         await foreach (var page in pages.WithCancellation(ctx.Aborted))
@@ -110,36 +103,37 @@ internal static class ListEndpoints
             }
 
             if (!hasStarted) ctx.Response.ContentType = "application/json";
-            if (!hasStarted && propsFirst) await Chunk(ctx, json => Write(json, ctx.Bucket, null, [], props)).ConfigureAwait(false);
+            if (!hasStarted && propsFirst) await SendJsonChunk(ctx, json => Write(json, ctx.Bucket, null, [], props)).ConfigureAwait(false);
             hasStarted = true;
             if (page is not Listing listing)
             {
-                await Chunk(ctx, json => WriteError(json, page.Sentence)).ConfigureAwait(false);
+                await SendJsonChunk(ctx, json => WriteError(json, page.Message)).ConfigureAwait(false);
                 return;
             }
 
-            if (!await Names(ctx, label, listing.Names).ConfigureAwait(false) || listing.Last) return;
+            if (!await SendNames(ctx, field, listing.Names).ConfigureAwait(false) || listing.Last) return;
         }
     }
 
     // Splits a large page into several objects, so that the write timeout applies to each one.
-    private static async Task<bool> Names(HttpRequestContext ctx, string label, ImmutableArray<ReadOnlyMemory<byte>> names)
+    private static async Task<bool> SendNames(HttpRequestContext ctx, string field, ImmutableArray<ReadOnlyMemory<byte>> names)
     {
         foreach (var part in ChunkedWriter.SplitPage(names, static name => name.Length))
-            if (!await Chunk(ctx, json => Write(json, ctx.Bucket, label, part, null)).ConfigureAwait(false)) return false;
+            if (!await SendJsonChunk(ctx, json => Write(json, ctx.Bucket, field, part, null)).ConfigureAwait(false)) return false;
         return true;
     }
 
     // Clients parse one object per HTTP chunk, hence a single write. Returns false if the client is gone.
-    private static Task<bool> Chunk(HttpRequestContext ctx, Action<Utf8JsonWriter> write) => ChunkedWriter.SendChunk(ctx, HttpResponses.JsonBytes(write));
+    private static Task<bool> SendJsonChunk(HttpRequestContext ctx, Action<Utf8JsonWriter> write) =>
+        ChunkedWriter.SendChunk(ctx, HttpResponses.JsonBytes(write));
 
     private static void Write(
-        Utf8JsonWriter json, string bucket, string? label, IEnumerable<ReadOnlyMemory<byte>> names, BucketProperties? props)
+        Utf8JsonWriter json, string bucket, string? field, IEnumerable<ReadOnlyMemory<byte>> names, BucketProperties? props)
     {
-        Begin(json, bucket, label, props);
-        if (label is not null)
+        Begin(json, bucket, field, props);
+        if (field is not null)
         {
-            foreach (var name in names) json.WriteStringValue(Text(label, name.Span));
+            foreach (var name in names) json.WriteStringValue(FormatName(field, name.Span));
             json.WriteEndArray();
         }
 
@@ -147,14 +141,14 @@ internal static class ListEndpoints
     }
 
     // Bucket names are always text; keys may need escaping.
-    private static string Text(string label, ReadOnlySpan<byte> name) =>
-        label == "buckets" ? Encoding.UTF8.GetString(name) : KeyText.Of(name);
+    private static string FormatName(string field, ReadOnlySpan<byte> name) =>
+        field == "buckets" ? Encoding.UTF8.GetString(name) : KeyText.Of(name);
 
-    private static void Begin(Utf8JsonWriter json, string bucket, string? label, BucketProperties? props)
+    private static void Begin(Utf8JsonWriter json, string bucket, string? field, BucketProperties? props)
     {
         json.WriteStartObject();
         if (props is not null) PropertiesEndpoint.Write(json, bucket, props);
-        if (label is not null) json.WriteStartArray(label);
+        if (field is not null) json.WriteStartArray(field);
     }
 
     private static void WriteError(Utf8JsonWriter json, string message)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Dynamo.Core;
 using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.Http;
@@ -19,23 +18,19 @@ internal static class PropertiesEndpoint
     public static Task Get(HttpRequestContext ctx)
     {
         var properties = ctx.Node.Properties(ctx.Bucket);
-        return HttpResponses.Json(ctx, json =>
-        {
-            json.WriteStartObject();
-            Write(json, ctx.Bucket, properties, isActive: TypedBucket.IsTyped(ctx.Bucket));
-            json.WriteEndObject();
-        });
+        return HttpResponses.JsonObject(ctx, json =>
+            Write(json, ctx.Bucket, properties, isActive: TypedBucket.IsTyped(ctx.Bucket)));
     }
 
     public static async Task Put(HttpRequestContext ctx)
     {
         if (await ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
         var before = ctx.Node.Properties(ctx.Bucket);
-        var error = Apply(body, before, out var changed);
-        if (error.Length == 0 && changed.DataType != before.DataType) error = DataTypes.RequiresBucketTypeMessage;
-        if (error.Length == 0) error = changed.Check();
-        if (error.Length > 0)
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+        var error = ParseUpdate(body, before, out var changed);
+        if (changed.DataType != before.DataType) error ??= DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
+        error ??= changed.Validate();
+        if (error is not null)
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
         else
             await Set(ctx, ctx.Bucket, changed).ConfigureAwait(false);
     }
@@ -50,9 +45,8 @@ internal static class PropertiesEndpoint
             return null;
         }
 
-        if (await BodyReader.Read(ctx.Request, MaxBytes, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
-        await HttpResponses.Text(ctx, 413, $"The properties have more than {MaxBytes} bytes.").ConfigureAwait(false);
-        return null;
+        return await BodyReader.ReadOrReject(ctx, MaxBytes, $"The properties have more than {MaxBytes} bytes.")
+            .ConfigureAwait(false);
     }
 
     public static Task Reset(HttpRequestContext ctx) => Set(ctx, ctx.Bucket, null);
@@ -60,8 +54,10 @@ internal static class PropertiesEndpoint
     /// <summary>Sets the properties stored under a <see cref="TypedBucket"/> name and sends the response.</summary>
     public static async Task Set(HttpRequestContext ctx, string bucket, BucketProperties? properties)
     {
-        var error = await ctx.Node.SetProperties(bucket, properties).ConfigureAwait(false);
-        await (error.Length == 0 ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Text(ctx, PropertyChange.IsFinal(error) ? 409 : 503, error)).ConfigureAwait(false);
+        var error = await ctx.Node.TrySetProperties(bucket, properties).ConfigureAwait(false);
+        var response = error is null ? HttpResponses.Success(ctx, "application/json")
+            : HttpResponses.Error(ctx, error.Code == ErrorCode.ClusterIsLinked ? 409 : 503, error);
+        await response.ConfigureAwait(false);
     }
 
     /// <summary>Writes <c>"props":{…}</c>.</summary>
@@ -81,9 +77,9 @@ internal static class PropertiesEndpoint
         WriteFunction(json, "linkfun", "riak_kv_wm_link_walker", "mapreduce_linkfun");
         json.WriteNumber("n_val", properties.NVal);
         json.WriteBoolean("notfound_ok", properties.NotFoundOk);
-        WriteEmptyArray(json, "postcommit");
+        json.WriteStrings("postcommit", []);
         WriteQuorum(json, "pr", properties.PR);
-        WriteEmptyArray(json, "precommit");
+        json.WriteStrings("precommit", []);
         WriteQuorum(json, "pw", properties.PW);
         WriteQuorum(json, "r", properties.R);
         if (!properties.Replicate) json.WriteBoolean("replicate", false);
@@ -93,8 +89,9 @@ internal static class PropertiesEndpoint
         json.WriteEndObject();
     }
 
-    /// <summary>Applies a PUT body to existing properties. Returns an error message, or "".</summary>
-    public static string Apply(ReadOnlyMemory<byte> body, BucketProperties properties, out BucketProperties changed)
+    /// <summary>Applies a PUT body to existing properties.</summary>
+    public static DynamoError? ParseUpdate(
+        ReadOnlyMemory<byte> body, BucketProperties properties, out BucketProperties changed)
     {
         changed = properties;
         try
@@ -102,25 +99,28 @@ internal static class PropertiesEndpoint
             using var document = BodyReader.ParseJson(body);
             if (document.RootElement.ValueKind != JsonValueKind.Object
                 || document.RootElement.EnumerateObject().FirstOrDefault(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)) is not
-                { Value.ValueKind: JsonValueKind.Object } props) return Usage;
+                { Value.ValueKind: JsonValueKind.Object } props) return DynamoError.Invalid(Usage);
             foreach (var property in props.Value.EnumerateObject())
                 if (Apply(property, ref changed) is { } error) return error;
-            return "";
+            return null;
         }
         catch (JsonException ex)
         {
-            return $"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}";
+            return DynamoError.Invalid($"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}");
         }
         catch (InvalidOperationException)
         {
             // A name or string contains an unpaired surrogate.
-            return Usage;
+            return DynamoError.Invalid(Usage);
         }
     }
 
-    /// <summary>Returns an error message, or null if the precision is from 4 up to the fixed precision.</summary>
-    public static string? CheckHllPrecision(int? bits) =>
-        bits is >= 4 and <= HllPrecision ? null : $"hll_precision must be 4 to {HllPrecision}; {HllPrecision} is always used.";
+    public static string Apply(ReadOnlyMemory<byte> body, BucketProperties properties, out BucketProperties changed) =>
+        ParseUpdate(body, properties, out changed)?.Message ?? "";
+
+    /// <summary>Accepts precisions from 4 up to the fixed one, which is at least as accurate as requested.</summary>
+    public static DynamoError? CheckHllPrecision(int? bits) => bits is >= 4 and <= HllPrecision ? null
+        : DynamoError.Invalid($"hll_precision must be 4 to {HllPrecision}; {HllPrecision} is always used.");
 
     // Riak clients expect these properties. They are constant here: key hashing is fixed and there are no hooks.
     private static void WriteFunction(Utf8JsonWriter json, string name, string module, string function)
@@ -131,12 +131,6 @@ internal static class PropertiesEndpoint
         json.WriteEndObject();
     }
 
-    private static void WriteEmptyArray(Utf8JsonWriter json, string name)
-    {
-        json.WriteStartArray(name);
-        json.WriteEndArray();
-    }
-
     private static void WriteQuorum(Utf8JsonWriter json, string name, QuorumSize size)
     {
         if (size.Number is { } number && !size.IsOneKeyword) json.WriteNumber(name, number);
@@ -145,18 +139,20 @@ internal static class PropertiesEndpoint
 
     // As in Riak, unknown properties are ignored, because clients send back everything they received. A near miss of a
     // known name is rejected as a typo.
-    private static string? Apply(JsonProperty property, ref BucketProperties to)
+    private static DynamoError? Apply(JsonProperty property, ref BucketProperties to)
     {
         var (name, value) = (PropertyNames.Find(property.Name) ?? property.Name, property.Value);
         switch (name)
         {
             case "n_val":
-                if (ReadInteger(value) is not { } n) return $"n_val must be an integer, 1 to {BucketProperties.MaxNVal}.";
+                if (ReadInteger(value) is not { } n)
+                    return DynamoError.Invalid($"n_val must be an integer, 1 to {BucketProperties.MaxNVal}.");
                 to = to with { NVal = n };
                 return null;
             case "r" or "w" or "pr" or "pw" or "dw" or "rw":
                 if (!TryReadQuorum(value, out var size))
-                    return $"{name} must be an integer or one of the words quorum, all, one, default.";
+                    return DynamoError.Invalid(
+                        $"{name} must be an integer or one of the words quorum, all, one, default.");
                 to = name switch
                 {
                     "r" => to with { R = size },
@@ -170,7 +166,7 @@ internal static class PropertiesEndpoint
             case "notfound_ok" or "basic_quorum" or "allow_mult" or "last_write_wins" or "replicate":
                 // Perl and PHP send 1 and 0.
                 if (OperationQuery.ReadFlag(value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText()) is not { } flag)
-                    return $"{name} must be true or false.";
+                    return DynamoError.Invalid($"{name} must be true or false.");
                 to = name switch
                 {
                     "notfound_ok" => to with { NotFoundOk = flag },
@@ -182,22 +178,25 @@ internal static class PropertiesEndpoint
                 return null;
             case "datatype":
                 if (value.ValueKind != JsonValueKind.String || !DataKinds.TryParse(value.GetString(), out var kind) || !DataKinds.IsOfBuckets(kind))
-                    return "datatype must be one of counter, set, map, hll and gset.";
+                    return DynamoError.Invalid("datatype must be one of counter, set, map, hll and gset.");
                 to = to with { DataType = kind };
                 return null;
             case "hll_precision":
                 return CheckHllPrecision(ReadInteger(value));
             case "ttl":
                 var input = value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
-                var error = TtlText.Read(input, out var ttl);
-                if (error.Length == 0) to = to with { Ttl = ttl == TimeSpan.Zero ? null : ttl };
-                return error.Length == 0 ? null : error;
+                var error = TtlText.Parse(input, out var ttl);
+                if (error is null) to = to with { Ttl = ttl == TimeSpan.Zero ? null : ttl };
+                return error;
             case var hook when PropertyNames.IsHook(hook):
                 // Accept the empty list that GET returns.
                 return value.ValueKind == JsonValueKind.Null || (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0)
-                    ? null : $"{hook}: {PropertyNames.HooksUnsupportedMessage} Nothing was changed.";
+                    ? null
+                    : new DynamoError(
+                        ErrorCode.Unsupported, $"{hook}: {PropertyNames.HooksUnsupportedMessage} Nothing was changed.");
             default:
-                return PropertyNames.Suggest(name) is { } suggestion ? $"Unknown property {name}; did you mean {suggestion}? Nothing was changed." : null;
+                return PropertyNames.Suggest(name) is not { } suggestion ? null
+                    : DynamoError.Invalid($"Unknown property {name}; did you mean {suggestion}? Nothing was changed.");
         }
     }
 
@@ -222,47 +221,4 @@ internal static class PropertiesEndpoint
         return decimal.TryParse(text, styles, CultureInfo.InvariantCulture, out var number)
             && number == decimal.Truncate(number) && Math.Abs(number) <= int.MaxValue ? (int)number : null;
     }
-}
-
-/// <summary>Bucket property names, with tolerant matching and typo detection.</summary>
-internal static class PropertyNames
-{
-    /// <summary>The properties that can be set.</summary>
-    public static readonly string[] All =
-        ["n_val", "r", "w", "dw", "pr", "pw", "rw", "notfound_ok", "basic_quorum", "allow_mult", "last_write_wins", "ttl", "datatype", "replicate"];
-
-    // Riak properties that clients send back and that must not be reported as typos.
-    private static readonly string[] RiakOnly =
-    [
-        "name", "big_vclock", "small_vclock", "old_vclock", "young_vclock", "chash_keyfun", "linkfun", "precommit", "postcommit", "dvv_enabled",
-        "node_confirms", "sync_on_write", "write_once", "repl", "backend", "search", "search_index", "hll_precision", "consistent", "active", "claimant",
-    ];
-
-    /// <summary>The error message for an attempt to set a commit hook.</summary>
-    public const string HooksUnsupportedMessage = "Commit hooks are not supported and would not run; move their checks into the application.";
-
-    /// <summary>Returns whether a name is precommit or postcommit, allowing for one typo.</summary>
-    public static bool IsHook(string input) =>
-        Array.Exists((string[])["precommit", "postcommit"], hook => Spelling.Distance(hook, Normalize(input)) <= 1);
-
-    /// <summary>Returns the canonical property name, ignoring case, '_' and '-', or null if unknown.</summary>
-    public static string? Find(string input)
-    {
-        var normalized = Normalize(input);
-        return Array.Find(All, name => Normalize(name) == normalized);
-    }
-
-    /// <summary>Returns the property that an unknown name probably misspells, or null.</summary>
-    public static string? Suggest(string input)
-    {
-        const int maxDistance = 2, minLength = 4;
-        var normalized = Normalize(input);
-        if (RiakOnly.Contains(input) || normalized.Length < minLength) return null;
-        var (nearest, distance) = All.Where(static name => name.Length >= minLength)
-            .Select(name => (Name: name, Distance: Spelling.Distance(Normalize(name), normalized))).MinBy(static near => near.Distance);
-        return distance <= maxDistance ? nearest : null;
-    }
-
-    private static string Normalize(string name) =>
-        name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();
 }

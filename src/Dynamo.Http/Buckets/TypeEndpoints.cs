@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -18,61 +17,53 @@ internal static class TypeEndpoints
         var type = PathParameters.Decode(ctx, ctx.Target.Segments[1]);
         if (Find(ctx, type) is not { IsActive: true } existing) return HttpResponses.Text(ctx, 404, BucketTypes.UnknownTypeMessage(type));
         if (ctx.IsMethod("PUT")) return type == TypedBucket.Default ? HttpResponses.Text(ctx, 409, DefaultTypeMessage) : Update(ctx, existing);
-        return HttpResponses.Json(ctx, json =>
-        {
-            json.WriteStartObject();
-            PropertiesEndpoint.Write(json, null, existing.Properties, isActive: type != TypedBucket.Default);
-            json.WriteEndObject();
-        });
+        return HttpResponses.JsonObject(ctx, json =>
+            PropertiesEndpoint.Write(json, null, existing.Properties, isActive: type != TypedBucket.Default));
     }
 
     /// <summary>Handles GET /admin/types, listing the default type first.</summary>
-    public static Task List(HttpRequestContext ctx) => HttpResponses.Json(ctx, json =>
+    public static Task List(HttpRequestContext ctx) => HttpResponses.JsonObject(ctx, json =>
     {
-        json.WriteStartObject();
-        json.WriteStartArray("types");
         var configured = ctx.Target.Query("buckets") == "true" ? ctx.Node.ConfiguredBuckets?.ToList() : null;
-        foreach (var type in ctx.Node.BucketTypes.Values.Prepend(BucketTypes.Default(ctx.Node.Properties)))
+        var types = ctx.Node.BucketTypes.Values.Prepend(BucketTypes.Default(ctx.Node.Properties));
+        json.WriteObjects("types", types, type =>
         {
-            json.WriteStartObject();
             json.WriteString("name", type.Name);
             json.WriteBoolean("active", type.IsActive);
             PropertiesEndpoint.Write(json, null, type.Properties);
             if (configured is not null)
             {
                 json.WriteBoolean("configured", configured.Contains(TypedBucket.OfType(type.Name)));
-                json.WriteStartArray("buckets");
-                foreach (var bucket in ConfiguredBuckets.OfType(configured, type.Name)) json.WriteStringValue(bucket);
-                json.WriteEndArray();
+                json.WriteStrings("buckets", ConfiguredBuckets.OfType(configured, type.Name));
             }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        json.WriteEndObject();
+        });
     });
 
     /// <summary>Handles POST /admin/types/create, update and activate.</summary>
     public static async Task Change(HttpRequestContext ctx)
     {
         if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
-        var error = Read(body, out var name, out var hasProperties);
-        if (error.Length > 0)
+        if (Read(body, out var name, out var hasProperties) is { } error)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
         var existing = Find(ctx, name);
-        var kind = ctx.Target.Segments[^1];
-        if (kind == "create" && TypedBucket.CheckType(name) is { Length: > 0 } nameError) await HttpResponses.Text(ctx, 400, nameError).ConfigureAwait(false);
-        else if (kind == "create" && BucketTypes.RefuseNew(name, ctx.Node.BucketTypes) is { Length: > 0 } rejection) await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
-        else if (kind == "create") await Set(ctx, name, BucketProperties.Standard, hasProperties ? body : null).ConfigureAwait(false);
-        else if (existing is null) await HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type.").ConfigureAwait(false);
-        else if (kind == "update") await Set(ctx, name, existing.Properties, hasProperties ? body : null).ConfigureAwait(false);
-        else if (existing.Name == TypedBucket.Default) await HttpResponses.Success(ctx, "application/json").ConfigureAwait(false);
-        else await PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard).ConfigureAwait(false);
+        var update = hasProperties ? body : null;
+        var response = ctx.Target.Segments[^1] switch
+        {
+            "create" when TypedBucket.ValidateType(name) is { } invalid => HttpResponses.Error(ctx, 400, invalid),
+            "create" when BucketTypes.ValidateNew(name, ctx.Node.BucketTypes) is { } conflict =>
+                HttpResponses.Error(ctx, 409, conflict),
+            "create" => Set(ctx, name, BucketProperties.Standard, update),
+            _ when existing is null => HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type."),
+            "update" => Set(ctx, name, existing.Properties, update),
+            // What remains is "activate", and the default type is always active.
+            _ when name == TypedBucket.Default => HttpResponses.Success(ctx, "application/json"),
+            _ => PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard),
+        };
+        await response.ConfigureAwait(false);
     }
 
     private static BucketType? Find(HttpRequestContext ctx, string type) =>
@@ -80,101 +71,56 @@ internal static class TypeEndpoints
 
     private static async Task Update(HttpRequestContext ctx, BucketType type)
     {
-        if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is { } body) await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
+        if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is { } body)
+            await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
     }
 
     // Changes only the properties that the body specifies.
     private static Task Set(HttpRequestContext ctx, string type, BucketProperties properties, byte[]? body)
     {
-        var error = body is null ? "" : PropertiesEndpoint.Apply(body, properties, out properties);
-        if (error.Length == 0 && body is not null) error = CheckUnsupported(body);
-        if (error.Length == 0 && type == TypedBucket.Default && properties.DataType is not null) error = DataTypes.RequiresBucketTypeMessage;
-        if (error.Length == 0) error = properties.Check();
-        return error.Length > 0 ? HttpResponses.Text(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
+        var error = body is null ? null
+            : PropertiesEndpoint.ParseUpdate(body, properties, out properties) ?? CheckUnsupported(body);
+        if (type == TypedBucket.Default && properties.DataType is not null)
+            error ??= DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
+        error ??= properties.Validate();
+        return error is not null ? HttpResponses.Error(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
     }
 
-    private static string Read(byte[] body, out string type, out bool hasProperties)
+    private static DynamoError? Read(byte[] body, out string type, out bool hasProperties)
     {
         (type, hasProperties) = ("", false);
         try
         {
             using var document = BodyReader.ParseJson(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return Usage;
+            if (document.RootElement.ValueKind != JsonValueKind.Object) return DynamoError.Invalid(Usage);
             foreach (var property in document.RootElement.EnumerateObject())
             {
                 if (property is { Name: "type", Value.ValueKind: JsonValueKind.String }) type = property.Value.GetString()!;
                 else if (property.Name == "props") hasProperties = true;
-                else return Usage;
+                else return DynamoError.Invalid(Usage);
             }
 
-            return type.Length == 0 ? Usage : "";
+            return type.Length == 0 ? DynamoError.Invalid(Usage) : null;
         }
         catch (JsonException ex)
         {
-            return $"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}";
+            return DynamoError.Invalid($"{Usage}\n{BodyReader.DescribeJsonError(body, ex)}");
         }
         catch (InvalidOperationException)
         {
             // A name or string contains an unpaired surrogate.
-            return Usage;
+            return DynamoError.Invalid(Usage);
         }
     }
 
     // These Riak properties promise different semantics, so ignoring them would mislead the caller.
-    private static string CheckUnsupported(byte[] body)
+    private static DynamoError? CheckUnsupported(byte[] body)
     {
         using var document = BodyReader.ParseJson(body);
         var properties = document.RootElement.EnumerateObject().First(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)).Value;
         foreach (var property in properties.EnumerateObject())
             if (property.Name is "consistent" or "write_once" && property.Value.ValueKind == JsonValueKind.True)
-                return $"Bucket types with {property.Name} are not supported.";
-        return "";
-    }
-}
-
-/// <summary><c>/admin/settings</c>: reads and changes cluster-wide settings.</summary>
-internal static class SettingsEndpoint
-{
-    private const string Usage = "The body must be {\"plus_in_keys\":\"blank\"} or {\"plus_in_keys\":\"literal\"}.";
-
-    public static Task Run(HttpRequestContext ctx) => ctx.IsMethod("PUT") ? Put(ctx) : HttpResponses.Json(ctx, json =>
-    {
-        json.WriteStartObject();
-        json.WriteString("plus_in_keys", PathParameters.PlusSetting(ctx.Node).ToString().ToLowerInvariant());
-        json.WriteEndObject();
-    });
-
-    private static async Task Put(HttpRequestContext ctx)
-    {
-        var body = await BodyReader.Read(ctx.Request, 4096, ctx.Aborted).ConfigureAwait(false);
-        if (body is null || Read(body) is not { } plus)
-        {
-            await HttpResponses.Text(ctx, 400, Usage).ConfigureAwait(false);
-            return;
-        }
-
-        var error = await ctx.Node.SetProperties(ClusterSettings.Bucket, ClusterSettings.Of(plus)).ConfigureAwait(false);
-        await (error.Length == 0 ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Text(ctx, 503, error)).ConfigureAwait(false);
-    }
-
-    private static PlusInKeys? Read(byte[] body)
-    {
-        try
-        {
-            using var document = BodyReader.ParseJson(body);
-            if (document.RootElement.ValueKind != JsonValueKind.Object) return null;
-            return document.RootElement.EnumerateObject().ToList() is [{ Name: "plus_in_keys", Value.ValueKind: JsonValueKind.String } one]
-                ? one.Value.GetString()!.ToLowerInvariant() switch
-                {
-                    "blank" => PlusInKeys.Blank,
-                    "literal" => PlusInKeys.Literal,
-                    _ => null,
-                }
-                : null;
-        }
-        catch (Exception ex) when (ex is JsonException or InvalidOperationException)
-        {
-            return null;
-        }
+                return new DynamoError(ErrorCode.Unsupported, $"Bucket types with {property.Name} are not supported.");
+        return null;
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -46,7 +45,7 @@ internal static class CounterEndpoint
         var returnValue = OperationQuery.ReadFlag(ctx.Target.Query("returnvalue")) == true;
         var outcome = await ctx.Node.Execute(new IncrementRequest(ctx.Key, delta, query.Put with { ReturnBody = returnValue })).ConfigureAwait(false);
         // The coordinator may have newer bucket properties than this node.
-        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? HttpResponses.Text(ctx, 409, outcome.Sentence)
+        await (outcome is BadRequest { Reason: IncrementRequest.NeedsSiblings } ? HttpResponses.Text(ctx, 409, outcome.Message)
             : outcome is not Stored stored ? HttpResponses.Failure(ctx, outcome)
             : returnValue ? WriteValue(ctx, Counter.ValueOf(stored.Siblings) ?? 0)
             : HttpResponses.Success(ctx, "text/plain")).ConfigureAwait(false);
@@ -56,8 +55,8 @@ internal static class CounterEndpoint
     private static Task? Validate(HttpRequestContext ctx, out OperationQuery query)
     {
         var bucket = ctx.Node.Properties(ctx.Bucket);
-        var error = OperationQuery.ReadWrite(ctx.Target, bucket, out query);
-        if (error.Length > 0) return HttpResponses.Text(ctx, 400, error);
+        var error = OperationQuery.ParseWrite(ctx.Target, bucket, out query);
+        if (error is not null) return HttpResponses.Error(ctx, 400, error);
         return bucket.IsLastWriteWins ? HttpResponses.Text(ctx, 409, IncrementRequest.NeedsSiblings) : null;
     }
 

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -23,21 +22,23 @@ internal static class DataOperationParser
         bool Has(string name) => body.TryGetProperty(name, out _);
     }
 
-    /// <summary>Parses an operation on the given data type. Returns an error message, or "".</summary>
+    /// <summary>Parses an operation on the given data type.</summary>
     /// <exception cref="InvalidOperationException">A string contains an unpaired surrogate.</exception>
-    public static string Read(JsonElement body, DataKind kind, out DataOperation operation)
+    public static DynamoError? Read(JsonElement body, DataKind kind, out DataOperation operation)
     {
         var update = new DataUpdate(kind);
         var delta = 0L;
         var hasContext = body.ValueKind == JsonValueKind.Object && body.TryGetProperty("context", out var context)
             && context is { ValueKind: JsonValueKind.String } && !context.ValueEquals("");
         var error = kind != DataKind.Counter ? Apply(update, update.Root, body, hasContext)
-            : TryDelta(body, out delta) ? "" : Invalid(kind, body);
-        if (error.Length == 0 && update.Count > DataUpdate.MaxChanges)
-            error = $"The update makes {update.Count} changes; the limit is {DataUpdate.MaxChanges}.";
+            : TryDelta(body, out delta) ? null : Invalid(kind, body);
         operation = new DataOperation(kind, kind == DataKind.Counter ? null : update, delta);
-        return error;
+        return error ?? CheckSize(update);
     }
+
+    /// <summary>Returns an error if an update makes too many changes.</summary>
+    public static DynamoError? CheckSize(DataUpdate update) => update.Count <= DataUpdate.MaxChanges ? null : new(
+        ErrorCode.LimitExceeded, $"The update makes {update.Count} changes; the limit is {DataUpdate.MaxChanges}.");
 
     /// <summary>Appends additions to and removals from a set, grow-only set or HyperLogLog to an update.</summary>
     /// <remarks>
@@ -51,31 +52,31 @@ internal static class DataOperationParser
             else target.Add(set, element.Span);
     }
 
-    /// <summary>Reads an operation's causal context. Returns an error message, or "".</summary>
-    public static string ReadContext(JsonElement body, out byte[] context)
+    /// <summary>Reads an operation's causal context.</summary>
+    public static DynamoError? ReadContext(JsonElement body, out byte[] context)
     {
         context = [];
         if (body.ValueKind != JsonValueKind.Object || !body.TryGetProperty("context", out var raw)
-            || raw.ValueKind == JsonValueKind.Null) return "";
+            || raw.ValueKind == JsonValueKind.Null) return null;
         if (raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes)) context = bytes;
-        else return "The context is not base64: send it back exactly as it was received.";
-        return "";
+        else return DynamoError.Invalid("The context is not base64: send it back exactly as it was received.");
+        return null;
     }
 
-    private static string Apply(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    private static DynamoError? Apply(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
         switch (path.Kind)
         {
             case DataKind.Map:
-                return Map(target, path, json, hasContext);
+                return ApplyToMap(target, path, json, hasContext);
             case DataKind.Counter when TryDelta(json, out var delta):
                 return IncrementField(target, path, delta);
             case DataKind.Register when Bytes(Assigned(json)) is { } bytes:
                 target.Assign(path, bytes);
-                return "";
+                return null;
             case DataKind.Flag when IsOn(json) is { } isOn:
                 target.Switch(path, isOn);
-                return "";
+                return null;
             case DataKind.Set or DataKind.GrowOnlySet or DataKind.HyperLogLog:
                 return ApplyToSet(target, path, json, hasContext);
             default:
@@ -84,7 +85,7 @@ internal static class DataOperationParser
     }
 
     // An empty operation creates an empty set.
-    private static string ApplyToSet(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    private static DynamoError? ApplyToSet(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
         if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
         List<ElementChange> changes = [];
@@ -96,18 +97,18 @@ internal static class DataOperationParser
             foreach (var element in Items(part.Value))
             {
                 if (Bytes(element) is not { } bytes)
-                    return $"An element must be a JSON string, but got {Truncate(element)}.";
+                    return DynamoError.Invalid($"An element must be a JSON string, but got {Truncate(element)}.");
                 changes.Add(new ElementChange(bytes, removes));
             }
         }
 
         if (changes.Count == 0) target.Create(path);
         ApplyElementChanges(target, path, changes, hasContext);
-        return "";
+        return null;
     }
 
     // Removals apply before updates, regardless of their order in the request.
-    private static string Map(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    private static DynamoError? ApplyToMap(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
     {
         if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
         var before = target.Count;
@@ -127,28 +128,28 @@ internal static class DataOperationParser
                 foreach (var field in part.Value.EnumerateObject())
                 {
                     if (!TryField(path, field.Name, out var child)) return InvalidField($"\"{field.Name}\"");
-                    if (Apply(target, child, field.Value, hasContext) is { Length: > 0 } error) return error;
+                    if (Apply(target, child, field.Value, hasContext) is { } error) return error;
                 }
             }
             else
-                return $"Invalid operation on datatype 'map': \"{part.Name}\"";
+                return DynamoError.Invalid($"Invalid operation on datatype 'map': \"{part.Name}\"");
         }
 
         if (target.Count == before) target.Create(path);
-        return "";
+        return null;
     }
 
-    /// <summary>Increments a counter field of a map. Returns an error message, or "".</summary>
-    public static string IncrementField(DataUpdate target, DataPath counter, long delta)
+    /// <summary>Increments a counter field of a map.</summary>
+    public static DynamoError? IncrementField(DataUpdate target, DataPath counter, long delta)
     {
         try
         {
             target.Increment(counter, delta);
-            return "";
+            return null;
         }
         catch (OverflowException)
         {
-            return "The total increment of a counter in one update exceeds 64 bits.";
+            return DynamoError.Invalid("The total increment of a counter in one update exceeds 64 bits.");
         }
     }
 
@@ -164,9 +165,9 @@ internal static class DataOperationParser
         return true;
     }
 
-    private static string InvalidField(string raw) =>
+    private static DynamoError InvalidField(string raw) => DynamoError.Invalid(
         $"{raw} is not a valid field name: expected 0 to {DataPath.MaxNameBytes} bytes, an underscore, and one "
-        + "of counter, set, register, flag, map, hll and gset.";
+        + "of counter, set, register, flag, map, hll and gset.");
 
     // Skips the properties that accompany an operation but are not part of it.
     private static IEnumerable<JsonProperty> Parts(JsonElement json) =>
@@ -218,8 +219,8 @@ internal static class DataOperationParser
         return true;
     }
 
-    private static string Invalid(DataKind kind, JsonElement json) =>
-        $"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {Truncate(json)}";
+    private static DynamoError Invalid(DataKind kind, JsonElement json) =>
+        DynamoError.Invalid($"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {Truncate(json)}");
 
     private static string Truncate(JsonElement raw)
     {

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -15,10 +14,9 @@ internal static class IndexEndpoint
 {
     public static async Task Get(HttpRequestContext ctx)
     {
-        var error = Read(ctx, out var query, out var isStreamed);
-        if (error.Length > 0)
+        if (Read(ctx, out var query, out var isStreamed) is { } error)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -27,41 +25,43 @@ internal static class IndexEndpoint
         else await (isStreamed ? Stream(ctx, query) : SendBuffered(ctx, query)).ConfigureAwait(false);
     }
 
-    private static string Read(HttpRequestContext ctx, out IndexQuery query, out bool isStreamed)
+    private static DynamoError? Read(HttpRequestContext ctx, out IndexQuery query, out bool isStreamed)
     {
         (query, isStreamed) = (null!, false);
-        var texts = new byte[ctx.Target.Segments.Length - 3][];
-        for (var i = 0; i < texts.Length; i++)
-            if (!PercentEncoding.TryDecode(ctx.Target.Segments[i + 3], PathParameters.PlusSetting(ctx.Node) == PlusInKeys.Blank, out texts[i]))
-                return "A term has a % that is not followed by two hexadecimal digits.";
-        var field = Encoding.UTF8.GetString(texts[0]);
+        var segments = new byte[ctx.Target.Segments.Length - 3][];
+        for (var i = 0; i < segments.Length; i++)
+            if (!PercentEncoding.TryDecode(ctx.Target.Segments[i + 3], PathParameters.PlusSetting(ctx.Node) == PlusInKeys.Blank, out segments[i]))
+                return DynamoError.Invalid("A term has a % that is not followed by two hexadecimal digits.");
+        var field = Encoding.UTF8.GetString(segments[0]);
         // A $bucket query needs no term and ignores one.
-        if (texts.Length == 1 && !field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase))
-            return "An index query needs a term or a range: /index/FIELD/TERM or /index/FIELD/FROM/TO.";
+        if (segments.Length == 1 && !field.Equals(IndexField.Bucket, StringComparison.OrdinalIgnoreCase))
+            return DynamoError.Invalid(
+                "An index query needs a term or a range: /index/FIELD/TERM or /index/FIELD/FROM/TO.");
 
         bool? terms = null, stream = null, sort = null;
         // pagination_sort is validated but has no effect: results are always sorted.
-        var error = OperationQuery.Timeout(ctx.Target, out var timeout);
-        if (error.Length == 0)
-            error = OperationQuery.Flag(ctx.Target, "return_terms", ref terms) ?? OperationQuery.Flag(ctx.Target, "stream", ref stream)
-                ?? OperationQuery.Flag(ctx.Target, "pagination_sort", ref sort) ?? "";
-        if (error.Length > 0) return error;
+        var error = OperationQuery.ParseTimeout(ctx.Target, out var timeout)
+            ?? OperationQuery.ParseFlag(ctx.Target, "return_terms", ref terms)
+            ?? OperationQuery.ParseFlag(ctx.Target, "stream", ref stream)
+            ?? OperationQuery.ParseFlag(ctx.Target, "pagination_sort", ref sort);
+        if (error is not null) return error;
         long? maxResults = null;
         if (ctx.Target.Query("max_results") is { } text)
         {
             if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number == 0)
-                return "max_results query parameter must be a positive integer";
+                return DynamoError.Invalid("max_results query parameter must be a positive integer");
             maxResults = number;
         }
 
         isStreamed = stream ?? false;
         error = IndexQuery.Read(
-            ctx.Bucket, field, Term(1), texts.Length > 2 ? Term(2) : null, ctx.Target.Query("term_regex") ?? "", ctx.Target.Query("continuation") ?? "", out query);
-        if (error.Length == 0) query = query with { MaxResults = maxResults, ReturnTerms = terms ?? false, Timeout = timeout };
+            ctx.Bucket, field, Term(1), segments.Length > 2 ? Term(2) : null,
+            ctx.Target.Query("term_regex") ?? "", ctx.Target.Query("continuation") ?? "", out query);
+        if (error is null) query = query with { MaxResults = maxResults, ReturnTerms = terms ?? false, Timeout = timeout };
         return error;
 
         // Undo the escaping that responses apply to binary terms.
-        byte[] Term(int at) => at < texts.Length ? KeyText.Bytes(texts[at]) : [];
+        byte[] Term(int at) => at < segments.Length ? KeyText.Bytes(segments[at]) : [];
     }
 
     private static async Task SendBuffered(HttpRequestContext ctx, IndexQuery query)
@@ -71,7 +71,7 @@ internal static class IndexEndpoint
         var json = HttpResponses.JsonWriter(body);
         await using var end = json.ConfigureAwait(false);
         json.WriteStartObject();
-        json.WriteStartArray(Label(query));
+        json.WriteStartArray(ResultField(query));
         var (count, last) = (0L, default(IndexPlace));
         await foreach (var page in query.Pages(ctx.Node, ctx.Aborted).ConfigureAwait(false))
         {
@@ -116,7 +116,7 @@ internal static class IndexEndpoint
             hasStarted = true;
             if (page is not Matches matches)
             {
-                await Part(ctx, boundary, json => json.WriteString("error", page.Sentence)).ConfigureAwait(false);
+                await SendPart(ctx, boundary, json => json.WriteString("error", page.Message)).ConfigureAwait(false);
                 (count, last) = (0, default);
                 break;
             }
@@ -125,9 +125,9 @@ internal static class IndexEndpoint
             (count, last) = (count + matches.Places.Length, matches.Places[^1]);
             foreach (var part in ChunkedWriter.SplitPage(matches.Places, static match => match.Term.Length + match.Name.Length))
             {
-                var isSent = await Part(ctx, boundary, json =>
+                var isSent = await SendPart(ctx, boundary, json =>
                 {
-                    json.WriteStartArray(Label(query));
+                    json.WriteStartArray(ResultField(query));
                     foreach (var match in part) Write(json, query, match);
                     json.WriteEndArray();
                 }).ConfigureAwait(false);
@@ -136,12 +136,12 @@ internal static class IndexEndpoint
         }
 
         if (query.Continuation(count, last) is { } continuation)
-            await Part(ctx, boundary, json => json.WriteString("continuation", continuation)).ConfigureAwait(false);
+            await SendPart(ctx, boundary, json => json.WriteString("continuation", continuation)).ConfigureAwait(false);
         await ChunkedWriter.SendChunk(ctx, Encoding.ASCII.GetBytes($"\r\n--{boundary}--\r\n")).ConfigureAwait(false);
     }
 
     // Clients expect one part per HTTP chunk, hence a single write. Returns false if the client is gone.
-    private static Task<bool> Part(HttpRequestContext ctx, string boundary, Action<Utf8JsonWriter> write)
+    private static Task<bool> SendPart(HttpRequestContext ctx, string boundary, Action<Utf8JsonWriter> write)
     {
         var json = HttpResponses.JsonBytes(to =>
         {
@@ -152,7 +152,7 @@ internal static class IndexEndpoint
         return ChunkedWriter.SendChunk(ctx, (byte[])[.. Encoding.ASCII.GetBytes($"\r\n--{boundary}\r\nContent-Type: application/json\r\n\r\n"), .. json.Span]);
     }
 
-    private static string Label(IndexQuery query) => query.IncludesTerms ? "results" : "keys";
+    private static string ResultField(IndexQuery query) => query.IncludesTerms ? "results" : "keys";
 
     // JSON cannot hold bytes, so binary terms and keys are escaped as in key listings.
     private static void Write(Utf8JsonWriter json, IndexQuery query, IndexPlace match)

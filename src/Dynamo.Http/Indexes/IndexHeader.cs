@@ -1,5 +1,4 @@
 using System.Text;
-using Dynamo.Core;
 using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
@@ -21,11 +20,12 @@ internal sealed class IndexHeader
     /// <summary>Returns whether a header name is an index header.</summary>
     public static bool IsIndexHeader(string name) => HasPrefix(name, RiakPrefix) || HasPrefix(name, DynamoPrefix);
 
-    /// <summary>Validates a lowercase field name. Returns Riak's error message, or "".</summary>
-    public static string Check(string field) => IndexField.Check(field).Length == 0 ? "" : $"Unknown field type for field: '{field}'.";
+    /// <summary>Validates a lowercase field name.</summary>
+    public static DynamoError? Check(string field) =>
+        IndexField.Validate(field) is null ? null : DynamoError.Invalid($"Unknown field type for field: '{field}'.");
 
-    /// <summary>Collects the terms of one index header. Returns an error message, or "".</summary>
-    public string Read(string name, StringValues header)
+    /// <summary>Collects the terms of one index header.</summary>
+    public DynamoError? Read(string name, StringValues header)
     {
         var isRiakHeader = HasPrefix(name, RiakPrefix);
         var field = name[(isRiakHeader ? RiakPrefix : DynamoPrefix).Length..].ToLowerInvariant();
@@ -41,19 +41,20 @@ internal sealed class IndexHeader
                 continue;
             }
 
-            if (IndexText.ReadExact(HeaderText.Read(text ?? "")) is not { } exact) return $"{name} has a % that is not followed by two hexadecimal digits.";
+            if (IndexText.ReadExact(HeaderText.Read(text ?? "")) is not { } exact)
+                return DynamoError.Invalid($"{name} has a % that is not followed by two hexadecimal digits.");
             terms.AddRange(exact);
         }
 
-        return "";
+        return null;
     }
 
-    /// <summary>Adds the collected terms to the metadata. Returns an error message, or "".</summary>
-    public string WriteTo(ValueMetadataBuilder metadata)
+    /// <summary>Adds the collected terms to the metadata.</summary>
+    public DynamoError? WriteTo(ValueMetadataBuilder metadata)
     {
         foreach (var (field, terms) in _fields)
-            if (metadata.AddIndex(field, terms) is { Length: > 0 } error) return error;
-        return "";
+            if (metadata.AddIndex(field, terms) is { } error) return error;
+        return null;
     }
 
     /// <summary>Returns the index headers for a value.</summary>
@@ -75,7 +76,8 @@ internal sealed class IndexHeader
         }
     }
 
-    private static bool HasPrefix(string name, string prefix) => name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+    private static bool HasPrefix(string name, string prefix) =>
+        name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
 
     // Values can be written through other APIs, and a line break in a name would inject a header.
     private static string? FieldOf(string entry, string prefix) =>

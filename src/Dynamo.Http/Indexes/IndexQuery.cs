@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -30,7 +29,7 @@ internal sealed record IndexQuery
     /// <summary>Whether results include each match's term.</summary>
     public bool IncludesTerms => ReturnTerms && IsRange && !IndexField.IsOfAll(Range.Field);
 
-    /// <summary>Parses a query. Returns an error message, or "". The node validates it again.</summary>
+    /// <summary>Parses a query. The node validates it again.</summary>
     /// <param name="bucket">The bucket, in the form of <see cref="Key.Bucket"/>.</param>
     /// <param name="field">The field, in any letter case.</param>
     /// <param name="from">The lower bound, with integers as decimal text.</param>
@@ -38,26 +37,29 @@ internal sealed record IndexQuery
     /// <param name="pattern">A regular expression; "" for none.</param>
     /// <param name="continuation">The paging token; "" for the first page.</param>
     /// <param name="query">The query.</param>
-    public static string Read(string bucket, string field, byte[] from, byte[]? to, string pattern, string continuation, out IndexQuery query)
+    public static DynamoError? Read(string bucket, string field, byte[] from, byte[]? to, string pattern, string continuation, out IndexQuery query)
     {
         query = null!;
         field = field.ToLowerInvariant();
-        if (IndexHeader.Check(field) is { Length: > 0 } unknown) return unknown;
+        if (IndexHeader.Check(field) is { } unknown) return unknown;
         foreach (var bound in (byte[][])[from, to ?? from])
-            if (!IndexField.TryRead(field, bound, out _)) return IndexField.InvalidIntegerMessage(field, KeyText.Of(bound));
+            if (!IndexField.TryRead(field, bound, out _))
+                return DynamoError.Invalid(IndexField.InvalidIntegerMessage(field, KeyText.Of(bound)));
         IndexField.TryRead(field, from, out var lowest);
         IndexField.TryRead(field, to ?? from, out var highest);
-        if (pattern.Length > 0 && IndexField.IsOfNumbers(field)) return "Can not use term regular expression in integer query";
+        if (pattern.Length > 0 && IndexField.IsOfNumbers(field))
+            return DynamoError.Invalid("Can not use term regular expression in integer query");
         var range = new IndexRange(bucket, field, lowest, highest);
         if (continuation.Length > 0)
         {
             if (!IndexContinuation.TryRead(continuation, range, out var after))
-                return "The continuation is not valid for this field: send it back exactly as it was received.";
+                return DynamoError.Invalid(
+                    "The continuation is not valid for this field: send it back exactly as it was received.");
             range = range with { After = after };
         }
 
         query = new IndexQuery(range, to is not null) { Pattern = pattern };
-        return "";
+        return null;
     }
 
     /// <summary>Fetches pages lazily, as the caller enumerates them.</summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Dynamo.Core;
 
 namespace Dynamo.Http;
 
@@ -11,20 +10,19 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
 {
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>Parses the parameters. Returns an error message for the first invalid one, or "".</summary>
+    /// <summary>Parses the parameters. Returns the error for the first invalid one.</summary>
     /// <remarks>No quorum may exceed <paramref name="n"/>. As in Riak, unknown parameters are ignored.</remarks>
-    public static string Read(RequestTarget target, int n, out OperationQuery query)
+    public static DynamoError? Parse(RequestTarget target, int n, out OperationQuery query)
     {
         query = null!;
         QuorumSize r = default, w = default, pr = default, pw = default, dw = default, rw = default;
         bool? notFoundOk = null, basicQuorum = null, returnBody = null;
+        TimeSpan? timeout = null;
         var error = ReadQuorum(target, "rw", 1, n, ref rw) ?? ReadQuorum(target, "r", 1, n, ref r) ?? ReadQuorum(target, "w", 1, n, ref w)
             ?? ReadQuorum(target, "pr", 0, n, ref pr) ?? ReadQuorum(target, "pw", 0, n, ref pw) ?? ReadQuorum(target, "dw", 0, n, ref dw)
-            ?? Flag(target, "notfound_ok", ref notFoundOk) ?? Flag(target, "basic_quorum", ref basicQuorum)
-            ?? Flag(target, "returnbody", ref returnBody) ?? "";
-        if (error.Length > 0) return error;
-        error = Timeout(target, out var timeout);
-        if (error.Length > 0) return error;
+            ?? ParseFlag(target, "notfound_ok", ref notFoundOk) ?? ParseFlag(target, "basic_quorum", ref basicQuorum)
+            ?? ParseFlag(target, "returnbody", ref returnBody) ?? ParseTimeout(target, out timeout);
+        if (error is not null) return error;
         query = new OperationQuery(
             new GetOptions
             {
@@ -43,17 +41,19 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
                 ReturnBody = returnBody ?? false,
             },
             target.Query("vtag"));
-        return "";
+        return null;
     }
 
-    /// <summary>Parses a write's parameters, including <c>node_confirms</c>. Returns an error message, or "".</summary>
-    public static string ReadWrite(RequestTarget target, BucketProperties bucket, out OperationQuery query)
+    public static string Read(RequestTarget target, int n, out OperationQuery query) =>
+        Parse(target, n, out query)?.Message ?? "";
+
+    /// <summary>Parses a write's parameters, including <c>node_confirms</c>.</summary>
+    public static DynamoError? ParseWrite(RequestTarget target, BucketProperties bucket, out OperationQuery query)
     {
-        var error = Read(target, bucket.NVal, out query);
-        if (error.Length > 0) return error;
         var confirms = default(QuorumSize);
-        error = ReadQuorum(target, "node_confirms", 0, bucket.NVal, ref confirms) ?? "";
-        if (error.Length == 0) query = query with { Put = query.Put.ConfirmedBy(confirms, bucket) };
+        var error = Parse(target, bucket.NVal, out query)
+            ?? ReadQuorum(target, "node_confirms", 0, bucket.NVal, ref confirms);
+        if (error is null) query = query with { Put = query.Put.ConfirmedBy(confirms, bucket) };
         return error;
     }
 
@@ -64,17 +64,18 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         Put = Put with { W = Put.W.Or(bucket.RW) },
     };
 
-    /// <summary>Parses <c>timeout</c> (milliseconds; 0 for the default). Returns an error message, or "".</summary>
-    public static string Timeout(RequestTarget target, out TimeSpan? timeout)
+    /// <summary>Parses <c>timeout</c> (milliseconds; 0 for the default).</summary>
+    public static DynamoError? ParseTimeout(RequestTarget target, out TimeSpan? timeout)
     {
         timeout = null;
-        if (target.Query("timeout") is not { } text) return "";
+        if (target.Query("timeout") is not { } text) return null;
         if (!long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds))
-            return $"Bad timeout value \"{Truncate(text)}\"";
+            return DynamoError.Invalid($"Bad timeout value \"{Truncate(text)}\"");
         if (milliseconds > MaxTimeout.TotalMilliseconds)
-            return $"Bad timeout value \"{Truncate(text)}\": it must be at most 3600000 milliseconds, one hour.";
+            return DynamoError.Invalid(
+                $"Bad timeout value \"{Truncate(text)}\": it must be at most 3600000 milliseconds, one hour.");
         if (milliseconds > 0) timeout = TimeSpan.FromMilliseconds(milliseconds);
-        return "";
+        return null;
     }
 
     /// <summary>Parses common spellings of a boolean, such as "True" and "1". Returns null if invalid.</summary>
@@ -85,66 +86,22 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         _ => null,
     };
 
-    private static string? ReadQuorum(RequestTarget target, string name, int min, int n, ref QuorumSize size)
+    private static DynamoError? ReadQuorum(RequestTarget target, string name, int min, int n, ref QuorumSize size)
     {
         if (target.Query(name) is not { } text) return null;
         return QuorumSize.TryParse(text, out size)
-            ? BucketProperties.CheckSize(name, size, min, n)
-            : $"{name} query parameter must be an integer or one of the following words: 'one', 'quorum' or 'all'";
+            ? size.Validate(name, min, n)
+            : DynamoError.Invalid(
+                $"{name} query parameter must be an integer or one of the following words: 'one', 'quorum' or 'all'");
     }
 
-    /// <summary>Parses a boolean parameter. Returns an error message, or null if it is valid or absent.</summary>
-    public static string? Flag(RequestTarget target, string name, ref bool? flag)
+    /// <summary>Parses a boolean parameter. An absent one leaves the flag unchanged.</summary>
+    public static DynamoError? ParseFlag(RequestTarget target, string name, ref bool? flag)
     {
         if (target.Query(name) is not { } text || text.Equals("default", StringComparison.OrdinalIgnoreCase)) return null;
         flag = ReadFlag(text);
-        return flag is null ? $"{name} query parameter must be true or false" : null;
+        return flag is null ? DynamoError.Invalid($"{name} query parameter must be true or false") : null;
     }
 
     private static string Truncate(string text) => text.Length <= 32 ? text : text[..32] + "…";
-}
-
-/// <summary>Suggests corrections for misspelled names.</summary>
-internal static class Spelling
-{
-    /// <summary>
-    /// Returns the only name with the given prefix, or else the closest name within an edit distance of 1 (2 for longer
-    /// words). Returns null if there is none.
-    /// </summary>
-    public static string? Nearest(string input, IEnumerable<string> names)
-    {
-        const int minLength = 2, longWord = 6;
-        var all = names.ToList();
-        var word = input.ToLowerInvariant();
-        if (word.Trim('-').Length < minLength) return null;
-        var prefixMatches = all.FindAll(name => name.StartsWith(word, StringComparison.OrdinalIgnoreCase));
-        if (prefixMatches is [var only]) return only;
-        var maxDistance = word.Trim('-').Length < longWord ? 1 : 2;
-        return all.Select(name => (Name: name, Distance: Distance(name.ToLowerInvariant(), word)))
-            .Where(near => near.Distance <= maxDistance).OrderBy(static near => near.Distance).Select(static near => near.Name).FirstOrDefault();
-    }
-
-    /// <summary>
-    /// Returns the edit distance, counting adjacent transpositions as one edit. Inputs of very different lengths return
-    /// int.MaxValue, which bounds the cost of untrusted input.
-    /// </summary>
-    public static int Distance(string a, string b)
-    {
-        if (Math.Abs(a.Length - b.Length) > a.Length) return int.MaxValue;
-        int[] before = [], row = [.. Enumerable.Range(0, b.Length + 1)];
-        for (var i = 1; i <= a.Length; i++)
-        {
-            var next = new int[b.Length + 1];
-            next[0] = i;
-            for (var j = 1; j <= b.Length; j++)
-            {
-                next[j] = Math.Min(Math.Min(row[j], next[j - 1]) + 1, row[j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1));
-                if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) next[j] = Math.Min(next[j], before[j - 2] + 1);
-            }
-
-            (before, row) = (row, next);
-        }
-
-        return row[^1];
-    }
 }

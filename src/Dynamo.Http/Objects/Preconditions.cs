@@ -1,25 +1,7 @@
-using System.Buffers.Binary;
-using System.Collections.Immutable;
-using System.Security.Cryptography;
-using System.Text;
-using Dynamo.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.Http;
-
-/// <summary>The result of evaluating a read's preconditions.</summary>
-internal enum PreconditionResult
-{
-    /// <summary>Respond normally.</summary>
-    Proceed,
-
-    /// <summary>304: the client's copy is current.</summary>
-    NotModified,
-
-    /// <summary>412: a precondition does not hold.</summary>
-    Failed,
-}
 
 /// <summary>A request's conditional headers, evaluated in the order of RFC 9110, section 13.2.2.</summary>
 /// <remarks>On a write they are advisory: two writers may both pass and leave siblings.</remarks>
@@ -86,75 +68,15 @@ internal sealed record Preconditions
         HeaderUtilities.TryParseDate(text, out var date) ? date : null;
 }
 
-/// <summary>Version tags: a 22-character base-62 hash of a version's dot, identical on every node.</summary>
-internal static class Vtag
+/// <summary>The result of evaluating a read's preconditions.</summary>
+internal enum PreconditionResult
 {
-    private const string Digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-    private const int Length = 22;
-    private const char Multipart = 'm';
+    /// <summary>Respond normally.</summary>
+    Proceed,
 
-    public static string Of(Dot dot)
-    {
-        var node = dot.Replica.Node.Name;
-        Span<byte> input = stackalloc byte[16 + Encoding.UTF8.GetMaxByteCount(NodeId.MaxLength)];
-        BinaryPrimitives.WriteUInt64BigEndian(input, dot.Replica.Generation);
-        BinaryPrimitives.WriteUInt64BigEndian(input[8..], dot.Counter);
-        return node.Length > NodeId.MaxLength
-            ? Of(Encoding.UTF8.GetBytes($"{dot.Replica.Generation}/{dot.Counter}/{node}"))
-            : Of(input[..(16 + Encoding.UTF8.GetBytes(node, input[16..]))]);
-    }
+    /// <summary>304: the client's copy is current.</summary>
+    NotModified,
 
-    /// <summary>Returns the unquoted ETag: the vtag of a single version, or a hash of all siblings' vtags.</summary>
-    public static string Of(ImmutableArray<Sibling> siblings) => siblings.Length == 1
-        ? Of(siblings[0].Dot)
-        : Of(Encoding.ASCII.GetBytes(string.Concat(siblings.Select(static s => Of(s.Dot)))));
-
-    /// <summary>
-    /// Returns the ETag of the multipart representation. It must differ from the sibling list's, because a cache may
-    /// store both and revalidates by ETag.
-    /// </summary>
-    public static string AsMultipart(string etag) => etag + Multipart;
-
-    /// <summary>Strips the multipart suffix, leaving the tag of the underlying state.</summary>
-    public static string StateOf(string etag) => etag.Length == Length + 1 && etag[^1] == Multipart ? etag[..^1] : etag;
-
-    /// <summary>Returns a random base-62 string, for generated keys and multipart boundaries.</summary>
-    public static string Random() => RandomNumberGenerator.GetString(Digits, 27);
-
-    private static string Of(ReadOnlySpan<byte> input)
-    {
-        Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(input, digest);
-        var number = BinaryPrimitives.ReadUInt128BigEndian(digest);
-        return string.Create(Length, number, static (text, rest) =>
-        {
-            for (var i = text.Length - 1; i >= 0; i--)
-            {
-                (rest, var digit) = UInt128.DivRem(rest, 62);
-                text[i] = Digits[(int)digit];
-            }
-        });
-    }
-}
-
-/// <summary>A key's state according to a quorum read just before a conditional write.</summary>
-/// <remarks>Conditions are advisory: two writers may both find the state they ask for, and leave siblings.</remarks>
-/// <param name="Etag">The current ETag, or null if there is no live value.</param>
-/// <param name="Modified">The modification time.</param>
-/// <param name="Context">The causal context for replacing this state. A tombstone has one too.</param>
-/// <param name="Failure">The failure of the read, or null if it succeeded.</param>
-internal sealed record CurrentKeyState(string? Etag, DateTimeOffset Modified, ReadOnlyMemory<byte> Context, Outcome? Failure = null)
-{
-    public static async Task<CurrentKeyState> Read(INodePort node, Key key, GetOptions options) =>
-        await DataTarget.ReadValue(node, key, options with { PlainContext = true }).ConfigureAwait(false) switch
-        {
-            Found found => new CurrentKeyState(Vtag.Of(found.Siblings), found.Siblings.Max(ValueHeaders.Modified), found.Context),
-            // Only fallbacks responded, and the owners may hold a value.
-            NotFound { IsWithoutOwners: true } => new CurrentKeyState(null, default, default, new Unavailable(QuorumKind.PR, 1, 0)),
-            NotFound notFound => new CurrentKeyState(null, default, notFound.Context),
-            var failure => new CurrentKeyState(null, default, default, failure),
-        };
-
-    /// <summary>Returns whether a live value exists and has exactly the versions of the given context.</summary>
-    public bool MatchesContext(ReadOnlyMemory<byte> context) => Etag is not null && ContextCodec.AreOfSameVersions(Context.Span, context.Span);
+    /// <summary>412: a precondition does not hold.</summary>
+    Failed,
 }

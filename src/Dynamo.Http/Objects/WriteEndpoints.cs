@@ -1,5 +1,3 @@
-using System.Text;
-using Dynamo.Core;
 using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.Http;
@@ -20,9 +18,9 @@ internal static class WriteEndpoints
 
     public static async Task Delete(HttpRequestContext ctx)
     {
-        if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
+        if (ReadQuery(ctx, out var query, out var context) is { } error)
         {
-            await rejection.ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -51,29 +49,24 @@ internal static class WriteEndpoints
     private static async Task DeleteData(HttpRequestContext ctx, OperationQuery query, ReadOnlyMemory<byte> context)
     {
         var error = DataTarget.Resolve(ctx.Node, ctx.Key, out var target);
-        var outcome = error.Length > 0 ? new BadRequest(error) : await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
+        var outcome = error is not null ? new BadRequest(error.Message) : await target.Delete(context, query.Get, query.Put).ConfigureAwait(false);
         await (outcome is Stored ? HttpResponses.Success(ctx, "text/html") : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
     private static async Task Store(HttpRequestContext ctx, bool created)
     {
-        if (!TryReadQuery(ctx, out var query, out var context, out var rejection))
-        {
-            await rejection.ConfigureAwait(false);
-            return;
-        }
-
-        var error = ValueHeaders.Read(ctx.Request, out var head);
+        Value head = null!;
+        var error = ReadQuery(ctx, out var query, out var context) ?? ValueHeaders.Parse(ctx.Request.Headers, out head);
         TimeSpan? ttl = null;
-        if (error.Length == 0 && ctx.Request.Headers[TtlText.Header].ToString() is { Length: > 0 } ttlText)
+        if (error is null && ctx.Request.Headers[TtlText.Header].ToString() is { Length: > 0 } ttlText)
         {
-            error = TtlText.Read(ttlText, out var read);
+            error = TtlText.Parse(ttlText, out var read);
             ttl = read;
         }
 
-        if (error.Length > 0)
+        if (error is not null)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
         }
 
@@ -119,25 +112,23 @@ internal static class WriteEndpoints
         }
     }
 
-    private static bool TryReadQuery(
-        HttpRequestContext ctx, out OperationQuery query, out ReadOnlyMemory<byte> context, out Task rejection)
+    private static DynamoError? ReadQuery(
+        HttpRequestContext ctx, out OperationQuery query, out ReadOnlyMemory<byte> context)
     {
         context = default;
-        rejection = Task.CompletedTask;
-        var error = OperationQuery.ReadWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query);
-        if (error.Length == 0) error = ReadContext(ctx.Request, "X-Riak-Vclock", out context);
-        if (error.Length > 0) rejection = HttpResponses.Text(ctx, 400, error);
-        return error.Length == 0;
+        return OperationQuery.ParseWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query)
+            ?? ReadContext(ctx.Request, "X-Riak-Vclock", out context);
     }
 
-    /// <summary>Decodes a causal context from a header. Returns an error message, or "".</summary>
-    internal static string ReadContext(HttpRequest request, string header, out ReadOnlyMemory<byte> context)
+    /// <summary>Decodes a causal context from a header.</summary>
+    internal static DynamoError? ReadContext(HttpRequest request, string header, out ReadOnlyMemory<byte> context)
     {
         var text = request.Headers[header].ToString();
         var bytes = new byte[text.Length / 4 * 3 + 3];
         var isValid = Convert.TryFromBase64String(text, bytes, out var length);
         context = bytes.AsMemory(0, length);
-        return isValid ? "" : $"{header} is not base64: send it back exactly as it was received.";
+        return isValid ? null
+            : DynamoError.Invalid($"{header} is not base64: send it back exactly as it was received.");
     }
 
     // Sends the error response and returns false if a condition fails. A client that identified the state it replaces
@@ -149,10 +140,9 @@ internal static class WriteEndpoints
         var conditions = new Preconditions(ctx.Request.Headers);
         var hasIfNotModified = ctx.Request.Headers.ContainsKey(IfNotModified);
         if (!conditions.AppliesToWrites && !hasIfNotModified) return (true, context);
-        var error = ReadContext(ctx.Request, IfNotModified, out var expected);
-        if (error.Length > 0)
+        if (ReadContext(ctx.Request, IfNotModified, out var expected) is { } error)
         {
-            await HttpResponses.Text(ctx, 400, error).ConfigureAwait(false);
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return (false, default);
         }
 

@@ -12,17 +12,21 @@ namespace Dynamo.Http;
 /// </remarks>
 internal static class SameOrigin
 {
-    /// <summary>Returns the reason for rejecting a request, or "" if it is allowed.</summary>
-    public static string Check(HttpRequest request, HttpOptions options)
+    /// <summary>Returns an error if the request must be rejected.</summary>
+    public static DynamoError? Check(HttpRequest request, HttpOptions options)
     {
         if (IsForeignName(request, options))
-            return "Over loopback and without a token, this node serves browsers only under an IP address or localhost; "
-                + "have the proxy send one of those as the Host header, or configure a bearer token.";
-        if (request.Method is "GET" or "HEAD") return "";
+            return new DynamoError(
+                ErrorCode.PermissionDenied,
+                "Over loopback and without a token, this node serves browsers only under an IP address or localhost; "
+                + "have the proxy send one of those as the Host header, or configure a bearer token.");
+        if (request.Method is "GET" or "HEAD") return null;
         var origin = request.Headers.Origin;
-        return origin.Count == 0 || (SingleValueHeaders.One(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
-            ? ""
-            : "Cross-origin writes are not allowed: the Origin header does not match the Host header.";
+        return origin.Count == 0 || (SingleValueHeaders.Single(origin) is { } one && IsSame(one, request.Host.Value ?? ""))
+            ? null
+            : new DynamoError(
+                ErrorCode.PermissionDenied,
+                "Cross-origin writes are not allowed: the Origin header does not match the Host header.");
     }
 
     // The scheme is left out, because a TLS-terminating proxy in front of the node changes it.

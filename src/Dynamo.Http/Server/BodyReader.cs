@@ -51,6 +51,14 @@ internal static class BodyReader
         return body;
     }
 
+    /// <summary>Returns the body. If it is over <paramref name="limit"/> bytes, sends 413 and returns null.</summary>
+    public static async Task<byte[]?> ReadOrReject(HttpRequestContext ctx, int limit, string? message = null)
+    {
+        if (await Read(ctx.Request, limit, ctx.Aborted).ConfigureAwait(false) is { } body) return body;
+        await HttpResponses.Text(ctx, 413, message ?? $"The body has more than {limit} bytes.").ConfigureAwait(false);
+        return null;
+    }
+
     private static async Task<byte[]?> ReadAll(HttpRequest request, int limit, CancellationToken cancel)
     {
         var buffer = new byte[Math.Min(request.ContentLength ?? 4096, InitialBufferBytes)];

@@ -32,7 +32,8 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
     /// <param name="transport">The transport to wrap.</param>
     /// <param name="log">Receives a single warning when descriptors first run low.</param>
     /// <param name="rejection">The bytes sent to a rejected connection; empty if the client expects TLS.</param>
-    public IConnectionListenerFactory Wrap(IConnectionListenerFactory transport, ILogger log, byte[] rejection) => new Transport(this, transport, log, rejection);
+    public IConnectionListenerFactory Wrap(IConnectionListenerFactory transport, ILogger log, byte[] rejection) =>
+        new Transport(this, transport, log, rejection);
 
     private bool Admit(ConnectionContext connection, ILogger log, byte[] rejection)
     {
@@ -54,7 +55,8 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
     {
         try
         {
-            if (Interlocked.Increment(ref _rejectionsInFlight) > MaxConcurrentRejections || rejection.Length == 0) connection.Abort(new ConnectionAbortedException("Too many open files."));
+            if (Interlocked.Increment(ref _rejectionsInFlight) > MaxConcurrentRejections || rejection.Length == 0)
+                connection.Abort(new ConnectionAbortedException("Too many open files."));
             else await connection.Transport.Output.WriteAsync(rejection).ConfigureAwait(false);
             await connection.DisposeAsync().ConfigureAwait(false);
         }

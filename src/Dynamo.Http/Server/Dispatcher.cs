@@ -13,7 +13,7 @@ internal sealed class Dispatcher : IAsyncDisposable
     private readonly Routes _routes;
     private readonly MinuteWindow _window;
     private readonly Secrets _secrets;
-    private volatile string _shutdownMessage = "";
+    private volatile string? _shutdownMessage;
     private int _inFlight;
 
     public Dispatcher(INodePort node, HttpOptions options, Secrets secrets)
@@ -35,20 +35,20 @@ internal sealed class Dispatcher : IAsyncDisposable
             var target = RequestTarget.Parse(raw);
             // Without authentication, any request exempts the connection from eviction.
             if (!_secrets.RequiresToken) slot?.MarkActive();
-            if (_shutdownMessage.Length > 0) http.Response.Headers.Connection = "close";
-            if (_shutdownMessage.Length > 0 && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
+            if (_shutdownMessage is not null) http.Response.Headers.Connection = "close";
+            if (_shutdownMessage is { } stopping && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
             {
                 http.Response.Headers.RetryAfter = "1";
-                await HttpResponses.Text(http, 503, _shutdownMessage).ConfigureAwait(false);
+                await HttpResponses.Text(http, 503, stopping).ConfigureAwait(false);
             }
-            else if (SingleValueHeaders.Normalize(http.Request.Headers) is { Length: > 0 } duplicateError)
-                await HttpResponses.Text(http, 400, duplicateError).ConfigureAwait(false);
-            else if (TargetNodeCheck.Check(http.Request.Headers, _node) is { Length: > 0 } misdirected)
+            else if (SingleValueHeaders.Normalize(http.Request.Headers) is { } duplicateError)
+                await HttpResponses.Error(http, 400, duplicateError).ConfigureAwait(false);
+            else if (TargetNodeCheck.Check(http.Request.Headers, _node) is { } misdirected)
                 await TargetNodeCheck.Respond(http, _node, misdirected).ConfigureAwait(false);
             else if (target.Segments is ["ping"] or ["health", _])
                 await Run(http, target, Grant.Anonymous).ConfigureAwait(false);
-            else if (SameOrigin.Check(http.Request, _options) is { Length: > 0 } originError)
-                await HttpResponses.Text(http, 403, originError).ConfigureAwait(false);
+            else if (SameOrigin.Check(http.Request, _options) is { } originError)
+                await HttpResponses.Error(http, 403, originError).ConfigureAwait(false);
             else if ((IsConsole(http.Request, target) ? Grant.ConsolePage : TokenAuthentication.Authenticate(http.Request, _secrets)) is { } grant)
             {
                 if (grant != Grant.ConsolePage) slot?.MarkActive();
@@ -110,24 +110,25 @@ internal sealed class Dispatcher : IAsyncDisposable
             return HttpResponses.Text(http, 405, $"{Printable(http.Request.Method)} is not allowed here; use {route.Methods.Allow}.");
         }
 
-        if (grant.Authorize(needed) is { Length: > 0 } rejection) return HttpResponses.Text(http, 403, rejection);
+        if (grant.Authorize(needed) is { } rejection) return HttpResponses.Error(http, 403, rejection);
 
         HttpTraces.SetRoute(route, target.Segments);
         // Shed load before reading the body.
-        if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Sentence);
+        if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Message);
         var ctx = new HttpRequestContext(http, _node, _options, target);
-        return PathParameters.NeedsPlusSetting(ctx, route) ? RunAfterSettings(ctx, route) : DecodeAndRun(ctx, route);
+        return PathParameters.NeedsPlusSetting(ctx, route) ? RunAfterPlusSetting(ctx, route) : DecodeAndRun(ctx, route);
     }
 
-    private static async Task RunAfterSettings(HttpRequestContext ctx, Route route)
+    private static async Task RunAfterPlusSetting(HttpRequestContext ctx, Route route)
     {
         await PathParameters.WaitForPlusSetting(ctx).ConfigureAwait(false);
         await DecodeAndRun(ctx, route).ConfigureAwait(false);
     }
 
     private static Task DecodeAndRun(HttpRequestContext ctx, Route route) =>
-        PathParameters.ReadType(ctx, route) is { Length: > 0 } unknown ? HttpResponses.Text(ctx, 404, unknown)
-        : PathParameters.Read(ctx, route) is { Length: > 0 } error ? HttpResponses.Text(ctx, 400, error) : route.Run(ctx);
+        PathParameters.ReadType(ctx, route) is { } unknown ? HttpResponses.Error(ctx, 404, unknown)
+        : PathParameters.Read(ctx, route) is { } error ? HttpResponses.Error(ctx, 400, error)
+        : route.Run(ctx);
 
     // The console's files hold no data and need no token. The page sends one with its API requests.
     private static bool IsConsole(HttpRequest request, RequestTarget target) => target.Segments switch

@@ -1,7 +1,4 @@
 using System.Text;
-using Dynamo.Core;
-using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Primitives;
 
 namespace Dynamo.Http;
 
@@ -40,81 +37,4 @@ internal static class HeaderText
     /// <summary>Returns the original bytes that the text was decoded from.</summary>
     /// <inheritdoc cref="Write" path="/param"/>
     public static byte[] Bytes(string text, bool asLatin) => asLatin ? LatinText.BytesOf(text) : Encoding.UTF8.GetBytes(text);
-}
-
-/// <summary>
-/// Normalizes single-valued headers. A client and a proxy may each add the same header, so equal duplicates are
-/// collapsed and conflicting ones are rejected.
-/// </summary>
-internal static class SingleValueHeaders
-{
-    private const string ContentType = "Content-Type";
-
-    // Commas is the maximum number of unquoted commas in one valid value.
-    private static readonly (string Name, int Commas)[] All =
-    [
-        (ContentType, 0), ("Authorization", int.MaxValue), ("If-Modified-Since", 1), ("If-Unmodified-Since", 1),
-        ("X-Riak-Vclock", 0), ("X-Riak-If-Not-Modified", 0), (TtlText.Header, int.MaxValue),
-        (TargetNodeCheck.Node, 0), (TargetNodeCheck.Cluster, 0),
-    ];
-
-    /// <summary>Reduces each of these headers to one value. Returns an error message, or "".</summary>
-    public static string Normalize(IHeaderDictionary headers)
-    {
-        foreach (var (name, commas) in All)
-        {
-            if (!headers.TryGetValue(name, out var texts) || (texts is [var only] && only?.Contains(',') != true)) continue;
-            if (One(texts, commas, name == ContentType) is not { } single) return $"The request has several values for {name}; only one is allowed.";
-            headers[name] = single;
-        }
-
-        return "";
-    }
-
-    /// <summary>Returns the single distinct, comma-free value, or null if there are several.</summary>
-    public static string? One(StringValues texts) => One(texts, 0, isType: false);
-
-    /// <summary>Returns the single distinct content type, or null if there are several.</summary>
-    public static string? SingleContentType(string header) => header.Contains(',') ? One(header, 0, isType: true) : header;
-
-    private static string? One(StringValues texts, int commas, bool isType)
-    {
-        string? single = null;
-        foreach (var text in texts)
-        {
-            if (string.IsNullOrWhiteSpace(text)) continue;
-            var value = CollapseRepeats(text, isType);
-            if (single is not null && !IsSame(single, value, isType)) return null;
-            single ??= value;
-        }
-
-        return single is null || Commas(single) <= commas ? single ?? "" : null;
-    }
-
-    // Collapses "a, a" to "a". The repeated value may itself contain a comma, as dates do.
-    private static string CollapseRepeats(string text, bool isType)
-    {
-        var parts = text.Split(',');
-        for (var length = 1; length <= parts.Length / 2; length++)
-            if (parts.Length % length == 0 && parts.Select((part, i) => IsSame(part, parts[i % length], isType)).All(static same => same))
-                return string.Join(',', parts[..length]).Trim();
-        return text.Trim();
-    }
-
-    // Spaces and letter case are not significant in a content type.
-    private static bool IsSame(string a, string b, bool isType) => isType
-        ? a.Replace(" ", "").Equals(b.Replace(" ", ""), StringComparison.OrdinalIgnoreCase)
-        : a.AsSpan().Trim().SequenceEqual(b.AsSpan().Trim());
-
-    private static int Commas(string text)
-    {
-        var (count, isQuoted) = (0, false);
-        foreach (var c in text)
-        {
-            if (c == '"') isQuoted = !isQuoted;
-            else if (c == ',' && !isQuoted) count++;
-        }
-
-        return count;
-    }
 }

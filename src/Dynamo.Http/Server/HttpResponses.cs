@@ -1,10 +1,7 @@
 using System.Buffers;
-using System.Collections.Immutable;
-using System.IO.Compression;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Dynamo.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -34,6 +31,12 @@ internal static class HttpResponses
 
     /// <inheritdoc cref="Text(HttpContext, int, string)"/>
     public static Task Text(HttpRequestContext ctx, int status, string message) => Text(ctx.Http, status, message);
+
+    /// <summary>Responds with a status code and the error's message.</summary>
+    public static Task Error(HttpContext http, int status, DynamoError error) => Text(http, status, error.Message);
+
+    /// <inheritdoc cref="Error(HttpContext, int, DynamoError)"/>
+    public static Task Error(HttpRequestContext ctx, int status, DynamoError error) => Text(ctx, status, error.Message);
 
     /// <summary>Responds with 503 and a Retry-After header.</summary>
     public static Task Overloaded(HttpContext http, string message)
@@ -65,6 +68,15 @@ internal static class HttpResponses
 
     public static Task Json(HttpRequestContext ctx, Action<Utf8JsonWriter> write, int status = 200) =>
         Bytes(ctx.Http, status, "application/json", JsonBytes(write));
+
+    /// <summary>Responds with a JSON object whose properties the callback writes.</summary>
+    public static Task JsonObject(HttpRequestContext ctx, Action<Utf8JsonWriter> writeProperties, int status = 200) =>
+        Json(ctx, json =>
+        {
+            json.WriteStartObject();
+            writeProperties(json);
+            json.WriteEndObject();
+        }, status);
 
     /// <summary>Creates a JSON writer with the options that all responses use.</summary>
     public static Utf8JsonWriter JsonWriter(IBufferWriter<byte> to) => new(to, Plain);
@@ -101,136 +113,14 @@ internal static class HttpResponses
         Unavailable(var kind, var needed, var got, var mayApply) => Text(ctx, 503, $"{Unsatisfied(kind, needed, got, mayApply)}."),
         TimedOut(var kind, var needed, var got, var mayApply) =>
             Text(ctx, 503, $"request timed out: {Unsatisfied(kind, needed, got, mayApply)}."),
-        Core.Overloaded => Overloaded(ctx.Http, outcome.Sentence),
-        NotReady => Text(ctx, 503, outcome.Sentence),
-        TooLarge => Text(ctx, 413, outcome.Sentence),
-        BadContext or BadRequest => Text(ctx, 400, outcome.Sentence),
+        Core.Overloaded => Overloaded(ctx.Http, outcome.Message),
+        NotReady => Text(ctx, 503, outcome.Message),
+        TooLarge => Text(ctx, 413, outcome.Message),
+        BadContext or BadRequest => Text(ctx, 400, outcome.Message),
         _ => Text(ctx, 500, $"Unexpected outcome: {outcome.GetType().Name}."),
     };
 
     // Riak's wording, which some clients parse: "R-value unsatisfied: 1/2" is got/needed.
     private static string Unsatisfied(QuorumKind kind, int needed, int got, bool mayTakeEffect) =>
         $"{kind}-value unsatisfied: {got}/{needed}" + (mayTakeEffect ? "; the write may still take effect" : "");
-}
-
-/// <summary>Writes large responses with backpressure, and aborts the connection if the client stalls.</summary>
-internal static class ChunkedWriter
-{
-    /// <summary>The maximum time that a client may take to read one chunk.</summary>
-    public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(60);
-
-    /// <summary>The chunk size, in bytes.</summary>
-    public const int ChunkBytes = 16 << 10;
-
-    /// <summary>Writes bytes in chunks of <see cref="ChunkBytes"/>. Returns false if the client is gone.</summary>
-    public static async Task<bool> Send(HttpRequestContext ctx, ReadOnlyMemory<byte> bytes)
-    {
-        for (var at = 0; at < bytes.Length; at += ChunkBytes)
-            if (!await SendChunk(ctx, bytes.Slice(at, Math.Min(ChunkBytes, bytes.Length - at))).ConfigureAwait(false)) return false;
-        return true;
-    }
-
-    /// <summary>Writes a JSON document of any size, with a Content-Length.</summary>
-    public static Task SendJson(HttpRequestContext ctx, ReadOnlyMemory<byte> json)
-    {
-        ctx.Response.ContentType = "application/json";
-        ctx.Response.ContentLength = json.Length;
-        return Send(ctx, json);
-    }
-
-    /// <summary>
-    /// Splits a page into parts of about <see cref="ChunkBytes"/>, so that the timeout applies to each part and a slow
-    /// client is not taken for a stalled one. An empty page yields one part.
-    /// </summary>
-    public static IEnumerable<ImmutableArray<T>> SplitPage<T>(ImmutableArray<T> page, Func<T, int> lengthOf)
-    {
-        var next = 0;
-        do
-        {
-            var (first, bytes) = (next, 0);
-            while (next < page.Length && bytes < ChunkBytes) bytes += lengthOf(page[next++]);
-            yield return page[first..next];
-        }
-        while (next < page.Length);
-    }
-
-    /// <summary>Writes bytes in a single write. Returns false if the client is gone.</summary>
-    public static async Task<bool> SendChunk(HttpRequestContext ctx, ReadOnlyMemory<byte> bytes)
-    {
-        var sending = ctx.Response.BodyWriter.WriteAsync(bytes, ctx.Aborted);
-        if (sending.IsCompletedSuccessfully) return !sending.Result.IsCompleted;
-        try
-        {
-            return !(await sending.AsTask().WaitAsync(WriteTimeout, ctx.Aborted).ConfigureAwait(false)).IsCompleted;
-        }
-        catch (TimeoutException)
-        {
-            ctx.Http.Abort();
-            return false;
-        }
-    }
-}
-
-/// <summary>The memory reserved for a large buffered response. Disposing releases it.</summary>
-internal sealed class ResponseBufferReservation : IDisposable
-{
-    /// <summary>The limit for one response; larger results must be streamed.</summary>
-    private const int MaxBytes = 64 << 20;
-
-    /// <summary>The limit for all buffered responses in this process together.</summary>
-    private const long MaxTotalBytes = 256 << 20;
-
-    private static long s_totalBytes;
-
-    private long _bytes;
-
-    /// <summary>Sets the reservation to a new total. Returns false if that exceeds a limit.</summary>
-    public bool TryGrow(long bytes)
-    {
-        var more = bytes - _bytes;
-        _bytes = bytes;
-        return Interlocked.Add(ref s_totalBytes, more) <= MaxTotalBytes && bytes <= MaxBytes;
-    }
-
-    public void Dispose()
-    {
-        Interlocked.Add(ref s_totalBytes, -_bytes);
-        _bytes = 0;
-    }
-}
-
-/// <summary>
-/// Compresses long metadata text (deflate, then base64). Metadata size is limited, and some clients send hundreds of
-/// similar links.
-/// </summary>
-internal static class MetadataCompression
-{
-    private const int MinLengthToCompress = 1024, MaxBytes = 128 * 1024;
-
-    /// <summary>Returns the compressed text, or null if it is too short to need compression.</summary>
-    public static string? Compress(string text)
-    {
-        if (text.Length < MinLengthToCompress) return null;
-        var packed = new MemoryStream();
-        using (var deflate = new DeflateStream(packed, CompressionLevel.Optimal, leaveOpen: true)) deflate.Write(Encoding.UTF8.GetBytes(text));
-        return Convert.ToBase64String(packed.GetBuffer(), 0, (int)packed.Length);
-    }
-
-    /// <summary>Decompresses an untrusted entry. Returns "" if it is invalid or too large.</summary>
-    public static string Decompress(string entry)
-    {
-        var packed = new byte[entry.Length];
-        if (!Convert.TryFromBase64String(entry, packed, out var length)) return "";
-        try
-        {
-            using var inflate = new DeflateStream(new MemoryStream(packed, 0, length), CompressionMode.Decompress);
-            var text = new byte[MaxBytes];
-            var read = inflate.ReadAtLeast(text, MaxBytes, throwOnEndOfStream: false);
-            return read < MaxBytes ? Encoding.UTF8.GetString(text, 0, read) : "";
-        }
-        catch (InvalidDataException)
-        {
-            return "";
-        }
-    }
 }

@@ -35,7 +35,7 @@ public sealed class DataMessagesTests
                 damaged[random.Next(damaged.Length)] = (byte)random.Next(random.Next(2) == 0 ? 8 : 256);
             try
             {
-                if (DataMessages.Read(DtOp.Parser.ParseFrom(damaged), hasContext: false, out _) is { Length: > 0 } message)
+                if (DataMessages.Read(DtOp.Parser.ParseFrom(damaged), hasContext: false, out _) is { Message: var message })
                 {
                     Assert.InRange(message.Length, 10, 400);
                     rejected++;

@@ -1,0 +1,31 @@
+namespace Dynamo.Http;
+
+/// <summary>A route: its methods, path parameters and handler.</summary>
+/// <param name="Methods">The allowed methods and their required permissions.</param>
+/// <param name="BucketSegment">The index of the bucket segment; 0 for none.</param>
+/// <param name="KeySegment">The index of the key segment; 0 for none.</param>
+/// <param name="Run">The request handler.</param>
+internal sealed record Route(RouteMethods Methods, int BucketSegment, int KeySegment, Func<HttpRequestContext, Task> Run)
+{
+    /// <summary>Whether the route accesses keys and is subject to load shedding. Administration never is.</summary>
+    public bool AccessesKeys { get; init; }
+}
+
+/// <summary>The HTTP methods that a route allows, each with its required permission.</summary>
+/// <param name="groups">Comma-separated method names, grouped by permission.</param>
+internal sealed class RouteMethods(params (Right Required, string Names)[] groups)
+{
+    private readonly (string Name, Right Required)[] _all =
+        [.. groups.SelectMany(static group => group.Names.Split(", ").Select(name => (name, group.Required)))];
+
+    /// <summary>The value of the Allow header.</summary>
+    public string Allow { get; } = string.Join(", ", groups.Select(static group => group.Names));
+
+    /// <summary>Returns the permission that a method requires, or null if the method is not allowed.</summary>
+    public Right? RequiredRight(string method)
+    {
+        foreach (var (name, required) in _all)
+            if (name == method) return required;
+        return null;
+    }
+}
