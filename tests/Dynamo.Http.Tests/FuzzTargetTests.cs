@@ -24,16 +24,22 @@ public sealed class FuzzTargetTests(ITestOutputHelper output)
     [Theory]
     [InlineData("throws", "IndexOutOfRangeException")]
     [InlineData("allocates", "made it allocate")]
-    [InlineData("never rejects", "no input was of the class refused")]
     public void A_failing_target_is_reported_with_its_input(string how, string expectedError)
     {
         var run = new FuzzRun(new Planted(how), 7);
         run.Run(20_000);
         Assert.Contains(expectedError, run.Failure, StringComparison.Ordinal);
-        if (how == "never rejects") return;
         Assert.Matches("--target planted --input 2A[0-9A-F]*$", run.Failure);
         var input = Convert.FromHexString(run.Failure[(run.Failure.LastIndexOf(' ') + 1)..]);
         Assert.Contains(expectedError, new FuzzRun(new Planted(how), 0).Replay(input), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_target_that_never_rejects_an_input_is_reported()
+    {
+        var run = new FuzzRun(new Planted("never rejects"), 7);
+        run.Run(20_000);
+        Assert.Contains("no input was of the class refused", run.Failure, StringComparison.Ordinal);
     }
 
     // A decoder with a bug for the inputs that begin with 42.

@@ -4,15 +4,15 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Sets and maps in the page of a key.</summary>
-[Collection(Browser.Collection)]
-public sealed class DataTypeTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class DataTypeTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task A_set_is_created_updated_and_deleted()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
-        await page.Go(cluster["node1"].Url, "keys/carts/alice");
+        var cluster = await SharedCluster();
+        var page = await Open();
+        await page.Go(cluster["node1"].Url, "keys/carts/carol");
         await page["begin"].Locator("summary").ClickAsync();
         await Enter(page["begin"].Locator("form").First, "<b>milk</b>");
         await Expect(page["head-data"]).ToBeVisibleAsync();
@@ -20,7 +20,7 @@ public sealed class DataTypeTests(Browser browser)
         await Enter(page.Page.Locator(".entry").First, "bread");
         await Expect(elements).ToHaveCountAsync(2);
         await Expect(elements.First).ToContainTextAsync("<b>milk</b>");
-        var cart = cluster["node2"].Set("carts", "alice");
+        var cart = cluster["node2"].Set("carts", "carol");
         Assert.Equal(["<b>milk</b>", "bread"], await cart.Get());
 
         // Another client adds the element concurrently, so it survives the page's remove.
@@ -40,7 +40,7 @@ public sealed class DataTypeTests(Browser browser)
     [BrowserFact]
     public async Task Map_fields_are_shown_and_edited_in_place()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         var person = cluster["node1"].Map("people", "alice");
         await person.Update(p =>
         {
@@ -48,7 +48,7 @@ public sealed class DataTypeTests(Browser browser)
                 .Add("new");
             p.Map("home").Register("city").Assign("Oslo");
         });
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node2"].Url, "keys/people/alice");
         await Expect(page["key-result"]).ToContainTextAsync("A map with 5 fields.");
         await Enter(Field(page, "visits").Locator("form"), "1");
@@ -73,7 +73,7 @@ public sealed class DataTypeTests(Browser browser)
     public async Task A_type_is_created_for_a_data_type()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "types");
         await page["type-name"].FillAsync("baskets");
         await page["type-data"].SelectOptionAsync("set");

@@ -6,8 +6,8 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Secondary index queries, and the index fields shown for a key.</summary>
-[Collection(Browser.Collection)]
-public sealed class FindTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class FindTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     private const string Hostile = "<img src=x onerror=\"window.hurt=1\">, b";
 
@@ -17,9 +17,12 @@ public sealed class FindTests(Browser browser)
     [InlineData(400, ColorScheme.Light, "find-narrow")]
     public async Task A_range_query_lists_keys_with_links_to_their_pages(int width, ColorScheme scheme, string shot)
     {
-        await using var cluster = await World.Start();
-        for (var i = 0; i < 5; i++) await Put(cluster, $"order {i}", value => value.WithIndex("total_int", i * 100).WithIndex("customer_bin", Hostile, $"c{i % 2}"));
-        await using var page = await browser.Open(width, scheme: scheme);
+        var cluster = await SharedCluster();
+        // The cases of this theory share their keys.
+        for (var i = 0; i < 5; i++)
+            if (await cluster["node1"].Get("orders", $"order {i}") is NotFound)
+                await Put(cluster, $"order {i}", value => value.WithIndex("total_int", i * 100).WithIndex("customer_bin", Hostile, $"c{i % 2}"));
+        var page = await Open(width, scheme: scheme);
         await page.Go(cluster["node1"].Url, "keys");
         await Find(page, "total_int", "100", "300");
         var rows = page.Page.Locator(".found tbody tr");
@@ -46,9 +49,9 @@ public sealed class FindTests(Browser browser)
     [BrowserFact]
     public async Task All_keys_of_a_bucket_are_browsed_page_by_page()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         for (var i = 0; i < 150; i++) await World.Put(cluster["node1"], "b/ö", $"k{i:000}/", "v");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "find/b%2F%C3%B6");
         var keys = page.Page.Locator(".found li");
         await Expect(page["head-found"]).ToHaveTextAsync("The first 100 keys");
@@ -67,10 +70,10 @@ public sealed class FindTests(Browser browser)
     [BrowserFact]
     public async Task Siblings_keep_their_index_fields_when_one_is_kept_and_when_they_are_merged()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         foreach (var (key, name) in ((string, string)[])[("kept", Hostile), ("kept", "ann"), ("merged", Hostile), ("merged", "ann")])
             await Put(cluster, key, value => value.WithIndex("name_bin", name));
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "keys/orders/kept");
         var siblings = page.Page.Locator(".sibling");
         await siblings.Filter(new() { HasText = Hostile }).GetByRole(AriaRole.Button).ClickAsync();

@@ -6,16 +6,16 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>The key inspector and sibling resolution.</summary>
-[Collection(Browser.Collection)]
-public sealed class KeyTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class KeyTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task Siblings_are_resolved_by_keeping_one()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         await World.Put(cluster["node1"], "carts", "alice", "milk");
         await World.Put(cluster["node2"], "carts", "alice", "bread");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "keys");
         await World.LookUp(page, "carts", "alice");
         var siblings = page.Page.Locator(".sibling");
@@ -35,10 +35,10 @@ public sealed class KeyTests(Browser browser)
     [BrowserFact]
     public async Task Siblings_are_resolved_with_a_merged_value_and_the_key_is_deleted()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         await World.Put(cluster["node1"], "carts", "bob", "tea");
         await World.Put(cluster["node3"], "carts", "bob", "jam");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node2"].Url, "keys/carts/bob");
         await Expect(page["new-text"]).ToHaveValueAsync("tea\njam");
         await page["new-text"].FillAsync("tea and jam, grün");
@@ -74,7 +74,7 @@ public sealed class KeyTests(Browser browser)
         var here = cluster[list[0].Name];
         cluster.Partition([list[0].Name, list[2].Name, list[3].Name], [list[1].Name, list[4].Name]);
         await World.Until(() => Task.FromResult(!here.CanReach(list[1]) && !here.CanReach(list[4])), "the partition is detected");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(here.Url, "keys/b/k");
         var chain = page.Page.Locator(".chain li");
         await Expect(chain).ToHaveCountAsync(5);
@@ -97,19 +97,19 @@ public sealed class KeyTests(Browser browser)
     [BrowserFact]
     public async Task A_binary_key_is_found_and_binary_values_are_preserved()
     {
-        await using var cluster = await World.Start();
-        Assert.True(Key.TryCreate("b/ö", [0xFF, (byte)'/', 0x01, (byte)'%'], out var key, out var error), error);
+        var cluster = await SharedCluster();
+        Assert.True(Key.TryCreate("bin/ö", [0xFF, (byte)'/', 0x01, (byte)'%'], out var key, out var error), error);
         byte[] bytes = [0, 1, 2, 0xFE, 0xFF];
         for (var i = 0; i < 2; i++)
             Assert.True((await cluster["node1"].Port.Execute(new PutRequest(
                 key, default, new Value { Body = bytes.Append((byte)i).ToArray(), ContentType = "image/x-tiny", Metadata = Value.NoMetadata.Add("A", "1") },
                 PutOptions.None))).IsSuccess);
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "keys");
         await page["encoded"].CheckAsync();
-        await World.LookUp(page, "b/ö", "%FF%2F%01%");
+        await World.LookUp(page, "bin/ö", "%FF%2F%01%");
         await Expect(page["key-result"].GetByRole(AriaRole.Alert)).ToContainTextAsync("two hexadecimal digits");
-        await World.LookUp(page, "b/ö", "%FF%2F%01%25");
+        await World.LookUp(page, "bin/ö", "%FF%2F%01%25");
         var siblings = page.Page.Locator(".sibling");
         await Expect(page["head-where"]).ToBeVisibleAsync();
         await Expect(siblings).ToHaveCountAsync(2);
@@ -125,10 +125,10 @@ public sealed class KeyTests(Browser browser)
     [BrowserFact]
     public async Task A_counter_shows_its_total()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         foreach (var (node, delta) in ((string, long)[])[("node1", 40), ("node2", 5), ("node3", -3)])
             Assert.True((await cluster[node].Increment("visits", "home", delta)).IsSuccess);
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "keys/visits/home");
         await Expect(page.Page.Locator(".counter output")).ToHaveTextAsync("42");
         await Expect(page["editor"]).ToHaveCountAsync(0);
@@ -138,13 +138,13 @@ public sealed class KeyTests(Browser browser)
     public async Task Markup_in_keys_values_and_metadata_is_escaped()
     {
         const string hostile = "<img src=x onerror=\"window.hurt=1\"><script>window.hurt=2</script>";
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         for (var i = 0; i < 2; i++)
             await cluster["node1"].Port.Execute(new PutRequest(Key.Of(hostile, hostile), default, new Value
             {
                 Body = Encoding.UTF8.GetBytes($"{hostile}{i}"), ContentType = "text/html", Metadata = Value.NoMetadata.Add("X", hostile),
             }, PutOptions.None));
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "keys");
         await World.LookUp(page, hostile, hostile);
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);

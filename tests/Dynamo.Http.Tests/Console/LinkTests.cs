@@ -4,15 +4,21 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Cross-cluster replication status in the console.</summary>
-[Collection(Browser.Collection)]
-public sealed class LinkTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class LinkTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task The_page_shows_a_link_and_its_backlog_while_it_is_disconnected()
     {
         await using var here = await World.Start(nodes: 1);
-        await using var there = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = World.Partitions, ClusterName = "frankfurt" });
-        await using var page = await browser.Open();
+        await using var there = await EmbeddedCluster.StartAsync(new EmbeddedOptions
+        {
+            Nodes = 1,
+            Partitions = World.Partitions,
+            ClusterName = "frankfurt",
+            Settings = World.FastSettings,
+        });
+        var page = await Open();
         await page.Go(here["node1"].Url, "membership");
         await Expect(page["link"]).ToContainTextAsync("not linked");
         await here.Link(there);

@@ -5,15 +5,15 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Staging, reviewing and committing membership changes in the console.</summary>
-[Collection(Browser.Collection)]
-public sealed class MembershipTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class MembershipTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task A_node_joins_through_the_console_and_the_ring_settles()
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 300; i++) await World.Put(cluster["node1"], "b", $"k{i}", new string('v', 100));
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "membership");
         await Expect(page["settled"]).ToContainTextAsync("Every node uses ring 0");
         await page["change-node"].FillAsync("node4");
@@ -62,8 +62,8 @@ public sealed class MembershipTests(Browser browser)
     [BrowserFact]
     public async Task A_rejected_change_shows_an_error_and_staged_changes_can_be_cleared()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-kind"].SelectOptionAsync("remove");
         await page["change-node"].SelectOptionAsync("node3");
@@ -87,8 +87,8 @@ public sealed class MembershipTests(Browser browser)
     [InlineData("weight", "{ \"node\": \"node2\", \"weight\": 3 }")]
     public async Task Every_other_change_can_be_staged(string kind, string fields)
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-kind"].SelectOptionAsync(kind);
         foreach (var (name, value) in System.Text.Json.JsonDocument.Parse(fields).RootElement.EnumerateObject()
@@ -108,14 +108,15 @@ public sealed class MembershipTests(Browser browser)
     [BrowserFact]
     public async Task Only_the_plan_that_is_shown_is_committed()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "membership");
         await page["change-node"].FillAsync("node4");
         await page["stage"].ClickAsync();
         await Expect(page["commit"]).ToBeVisibleAsync();
         // Block polling, so that the page commits without seeing the change staged by another client.
         await page.Page.RouteAsync("**/admin/cluster", static route => route.AbortAsync());
+        await Expect(page["pulse"]).ToHaveTextAsync("no response");
         using var client = new HttpClient();
         using var body = new StringContent("""{"node":"node2","weight":4}""", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         (await client.PostAsync(new Uri(cluster["node1"].Url + "/admin/cluster/weight"), body)).EnsureSuccessStatusCode();
@@ -131,14 +132,15 @@ public sealed class MembershipTests(Browser browser)
     public async Task A_joining_node_that_was_never_started_is_reported_with_a_remedy()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var page = await Open();
         cluster.Partition(["node1", "node2"], ["node3"]);
         using var client = new HttpClient { BaseAddress = new Uri(cluster["node1"].Url) };
         using var join = new StringContent("""{"node":"node4"}""", new System.Net.Http.Headers.MediaTypeHeaderValue("application/json"));
         (await client.PostAsync(new Uri("/admin/cluster/join", UriKind.Relative), join)).EnsureSuccessStatusCode();
         (await client.PostAsync(new Uri("/admin/cluster/commit", UriKind.Relative), null)).EnsureSuccessStatusCode();
         // Isolate node4 too, or it would relay gossip between the two sides.
-        Assert.True(SpinWait.SpinUntil(() => cluster.Nodes.Any(static node => node.Name.Name == "node4"), TimeSpan.FromSeconds(30)));
+        await World.Until(
+            () => Task.FromResult(cluster.Nodes.Any(static node => node.Name.Name == "node4")), "node4 has started");
         cluster.Partition(["node1", "node2"], ["node3"], ["node4"]);
         // An embedded cluster starts joining nodes itself. Fake a process that was never started and has no address.
         await page.Page.RouteAsync("**/admin/cluster", static async route =>

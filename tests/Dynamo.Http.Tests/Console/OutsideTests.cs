@@ -5,15 +5,15 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Tokens, unresponsive nodes, hidden tabs and cross-origin requests.</summary>
-[Collection(Browser.Collection)]
-public sealed class OutsideTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class OutsideTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task The_console_prompts_for_a_token_and_stores_it_only_for_the_tab()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         await using var http = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions { BearerToken = "geheim" });
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(http.Url, "keys/b/k");
         await Expect(page["token-dialog"]).ToBeVisibleAsync();
         await Expect(page["token"]).ToBeFocusedAsync();
@@ -46,8 +46,8 @@ public sealed class OutsideTests(Browser browser)
     [BrowserFact]
     public async Task A_URL_meant_for_another_node_shows_an_error_and_no_data()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Page.GotoAsync($"{cluster["node1"].Url}/?node=node3#ring");
         await Expect(page["banners"]).ToContainTextAsync("This is node1, and the request is meant for node3.");
         await Expect(page["node-name"]).ToHaveTextAsync("Dynamo");
@@ -59,11 +59,11 @@ public sealed class OutsideTests(Browser browser)
     [BrowserFact]
     public async Task A_permission_error_is_shown_and_another_token_can_be_entered()
     {
-        await using var cluster = await World.Start();
+        var cluster = await SharedCluster();
         AccessToken[] tokens = [new("leser", Right.Read) { Token = "liest" }, new("laden", Right.Write) { Token = "schreibt" }];
         await using var http = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions { Tokens = tokens });
-        await using var page = await browser.Open();
-        await page.Go(http.Url, "keys/b/k");
+        var page = await Open();
+        await page.Go(http.Url, "keys/b/guarded");
         await page["token"].FillAsync("liest");
         await page.Page.Keyboard.PressAsync("Enter");
         await page["new-text"].FillAsync("stored with the other token");
@@ -86,7 +86,7 @@ public sealed class OutsideTests(Browser browser)
     {
         await using var cluster = await World.Start();
         var http = await DynamoHttp.StartAsync(cluster["node1"].Port, new HttpOptions());
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(http.Url);
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await http.DisposeAsync();
@@ -108,8 +108,8 @@ public sealed class OutsideTests(Browser browser)
     [BrowserFact]
     public async Task A_hidden_tab_does_not_poll()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        await using var page = await OpenIsolated();
         await page.Page.Clock.InstallAsync();
         var polls = 0;
         page.Page.Request += (_, request) => { if (request.Url.EndsWith("/stats", StringComparison.Ordinal)) Interlocked.Increment(ref polls); };
@@ -130,11 +130,11 @@ public sealed class OutsideTests(Browser browser)
     [BrowserFact]
     public async Task Cross_origin_requests_cannot_change_anything()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         // /ping has no content security policy, and localhost is a different origin from 127.0.0.1.
         await page.Page.GotoAsync(cluster["node2"].Url.Replace("127.0.0.1", "localhost", StringComparison.Ordinal) + "/ping");
-        foreach (var path in (string[])["/admin/repair", "/admin/cluster/clear", "/buckets/b/keys/k", "/buckets/b/counters/c"])
+        foreach (var path in (string[])["/admin/repair", "/admin/cluster/clear", "/buckets/forged/keys/k", "/buckets/forged/counters/c"])
         {
             var response = page.Page.WaitForResponseAsync("**" + path);
             await page.Page.EvaluateAsync(
@@ -144,7 +144,7 @@ public sealed class OutsideTests(Browser browser)
         }
 
         Assert.Equal(0, (await cluster["node1"].Port.RepairProgress())!.PairsOfRepair);
-        foreach (var key in (string[])["k", "c"]) Assert.IsType<Core.NotFound>(await cluster["node1"].Get("b", key));
+        foreach (var key in (string[])["k", "c"]) Assert.IsType<Core.NotFound>(await cluster["node1"].Get("forged", key));
     }
 
     private static Task Hide(WatchedPage page, bool hidden) => page.Page.EvaluateAsync(

@@ -4,8 +4,8 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Accessibility: narrow screens, keyboard navigation, and contrast in both themes.</summary>
-[Collection(Browser.Collection)]
-public sealed class ReadingTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class ReadingTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     // Returns the number of text elements checked, then those with a contrast below 4.5:1 (3:1 for large text).
     private const string LowContrastScript =
@@ -39,7 +39,7 @@ public sealed class ReadingTests(Browser browser)
     {
         await using var cluster = await World.Start(5);
         foreach (var text in (string[])["milk", new string('x', 400)]) await World.Put(cluster["node1"], "carts", "a key with a rather long name", text);
-        await using var page = await browser.Open(width);
+        var page = await Open(width);
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node5")).ToBeVisibleAsync();
         await AssertFitsWidth(page, width);
@@ -59,10 +59,10 @@ public sealed class ReadingTests(Browser browser)
     [BrowserFact]
     public async Task Siblings_are_found_and_resolved_by_the_keyboard_alone()
     {
-        await using var cluster = await World.Start();
-        await World.Put(cluster["node1"], "carts", "alice", "milk");
-        await World.Put(cluster["node2"], "carts", "alice", "bread");
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        await World.Put(cluster["node1"], "carts", "dave", "milk");
+        await World.Put(cluster["node2"], "carts", "dave", "bread");
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await TabTo(page, "Skip to the content");
@@ -72,7 +72,7 @@ public sealed class ReadingTests(Browser browser)
         await TabTo(page, "bucket");
         await page.Page.Keyboard.TypeAsync("carts");
         await TabTo(page, "key");
-        await page.Page.Keyboard.TypeAsync("alice");
+        await page.Page.Keyboard.TypeAsync("dave");
         await page.Page.Keyboard.PressAsync("Enter");
         await Expect(page.Page.Locator(".sibling")).ToHaveCountAsync(2);
         await TabTo(page, "Keep only sibling 2");
@@ -92,7 +92,7 @@ public sealed class ReadingTests(Browser browser)
     public async Task Focus_is_preserved_when_the_data_refreshes()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         var button = World.Row(page, "node2").GetByRole(AriaRole.Button);
         await button.FocusAsync();
@@ -112,7 +112,7 @@ public sealed class ReadingTests(Browser browser)
         foreach (var text in (string[])["milk", "bread"]) await World.Put(cluster["node1"], "carts", "alice", text);
         for (var i = 0; i < 12; i++) await World.Put(cluster["node1"], "notes", $"k{i}", "v");
         cluster.Partition(["node1", "node2"], ["node3"]);
-        await using var page = await browser.Open(scheme: scheme);
+        var page = await Open(scheme: scheme);
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("unreachable");
         await AssertContrast(page);
@@ -134,8 +134,8 @@ public sealed class ReadingTests(Browser browser)
     [BrowserFact]
     public async Task The_page_has_landmarks_headings_and_accessible_names_for_all_controls()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         foreach (var role in (AriaRole[])[AriaRole.Banner, AriaRole.Main, AriaRole.Navigation])

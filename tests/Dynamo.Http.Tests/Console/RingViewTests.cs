@@ -6,15 +6,15 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Checks the ring view and the node table against the cluster's actual state.</summary>
-[Collection(Browser.Collection)]
-public sealed class RingViewTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task A_healthy_ring_is_shown_with_its_numbers()
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 40; i++) await World.Put(cluster["node1"], "b", $"k{i}", "v");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
 
         await Expect(page["node-name"]).ToHaveTextAsync("node1");
@@ -44,8 +44,8 @@ public sealed class RingViewTests(Browser browser)
     [BrowserFact]
     public async Task Zone_and_round_trip_columns_appear_only_when_there_is_data()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         await Expect(page["nodes"].Locator("th[scope='col']")).ToHaveCountAsync(4);
         // In-process nodes have no measurable round-trip time, so fake one.
@@ -67,7 +67,7 @@ public sealed class RingViewTests(Browser browser)
     public async Task Traffic_and_latency_are_shown()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open(height: 1100);
+        var page = await Open(height: 1100);
         await page.Go(cluster["node1"].Url);
         using var stop = new CancellationTokenSource();
         var load = Load(cluster["node1"].Url, stop.Token);
@@ -94,7 +94,7 @@ public sealed class RingViewTests(Browser browser)
     public async Task Unreachable_nodes_are_reported_until_they_recover()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         await Expect(World.Row(page, "node3").Locator(".chip")).ToHaveTextAsync("reachable");
 
@@ -121,8 +121,8 @@ public sealed class RingViewTests(Browser browser)
     [BrowserFact]
     public async Task A_partition_is_selected_with_the_arrow_keys_or_the_pointer()
     {
-        await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var cluster = await SharedCluster();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         var drawing = page["ring-drawing"];
         await drawing.FocusAsync();
@@ -152,7 +152,7 @@ public sealed class RingViewTests(Browser browser)
     {
         await using var cluster = await World.Start();
         for (var i = 0; i < 20; i++) await World.Put(cluster["node1"], "b", $"k{i}", "v");
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url);
         await page["repair"].ClickAsync();
         await Expect(page["repair-said"]).ToContainTextAsync("Finished: ");
@@ -170,6 +170,8 @@ public sealed class RingViewTests(Browser browser)
             using var content = new StringContent(new string('v', i % 700));
             await client.PutAsync(key, content, CancellationToken.None);
             for (var g = 0; g < 3; g++) await client.GetAsync(key, CancellationToken.None);
+            // Limit the rate, so that the load does not starve the browser.
+            await Task.Delay(10, CancellationToken.None);
         }
     }
 }

@@ -5,14 +5,14 @@ using static Microsoft.Playwright.Assertions;
 namespace Dynamo.Console.Tests;
 
 /// <summary>Creating, activating and using a bucket type in the console.</summary>
-[Collection(Browser.Collection)]
-public sealed class TypesTests(Browser browser)
+[Trait("Speed", "Slow")]
+public sealed class TypesTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
     public async Task A_type_is_created_and_activated_in_the_console_and_its_keys_are_looked_up()
     {
         await using var cluster = await World.Start();
-        await using var page = await browser.Open();
+        var page = await Open();
         await page.Go(cluster["node1"].Url, "types");
         await Expect(page["types"]).ToContainTextAsync("default");
         await page["type-name"].FillAsync("a <b>type</b>");

@@ -10,8 +10,19 @@ internal static class World
 {
     public const int Partitions = 64;
 
+    public static EmbeddedOptions Options { get; } = new() { Partitions = Partitions, HttpPort = 0 };
+
+    /// <summary>Short intervals, so that faults are detected and changes settle quickly.</summary>
+    public static NodeSettings FastSettings { get; } = NodeSettings.Standard with
+    {
+        PingEvery = TimeSpan.FromMilliseconds(200),
+        GossipEvery = TimeSpan.FromMilliseconds(200),
+        SyncPause = TimeSpan.FromMilliseconds(1),
+    };
+
+    /// <summary>Starts a cluster for one test.</summary>
     public static Task<EmbeddedCluster> Start(int nodes = 3) =>
-        EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = nodes, Partitions = Partitions, HttpPort = 0 });
+        EmbeddedCluster.StartAsync(Options with { Nodes = nodes, Settings = FastSettings });
 
     /// <summary>Puts a string without a context.</summary>
     public static async Task Put(EmbeddedMember at, string bucket, string key, string text)
