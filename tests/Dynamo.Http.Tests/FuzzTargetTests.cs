@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Dynamo.Http.Tests;
 
 /// <summary>Runs each Dynamo.Fuzz target briefly, and checks that the fuzzer detects planted bugs.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FuzzTargetTests(ITestOutputHelper output)
 {
     public static TheoryData<string> Names => [.. Targets.All().Select(static t => t.Name)];

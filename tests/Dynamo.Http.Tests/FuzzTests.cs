@@ -4,6 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Http.Tests;
 
 /// <summary>Random input must never cause an internal error.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FuzzTests
 {
     private static readonly string[] Words =

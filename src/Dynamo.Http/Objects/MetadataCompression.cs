@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Compression;
 using System.Text;
 
@@ -28,9 +29,10 @@ internal static class MetadataCompression
         try
         {
             using var inflate = new DeflateStream(new MemoryStream(packed, 0, length), CompressionMode.Decompress);
-            var text = new byte[MaxBytes];
+            using var buffer = MemoryPool<byte>.Shared.Rent(MaxBytes);
+            var text = buffer.Memory.Span[..MaxBytes];
             var read = inflate.ReadAtLeast(text, MaxBytes, throwOnEndOfStream: false);
-            return read < MaxBytes ? Encoding.UTF8.GetString(text, 0, read) : "";
+            return read < MaxBytes ? Encoding.UTF8.GetString(text[..read]) : "";
         }
         catch (InvalidDataException)
         {
