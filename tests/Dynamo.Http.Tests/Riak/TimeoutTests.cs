@@ -7,7 +7,7 @@ using Google.Protobuf;
 namespace Dynamo.Riak.Tests;
 
 /// <summary>Stalled clients do not block others and are disconnected after a minute.</summary>
-public sealed class PatienceTests : IAsyncLifetime
+public sealed class TimeoutTests : IAsyncLifetime
 {
     private static readonly ByteString Bucket = ByteString.CopyFromUtf8("b"), Name = ByteString.CopyFromUtf8("k");
     private static readonly RpbGetReq Get = new() { Bucket = Bucket, Key = Name };
@@ -47,8 +47,7 @@ public sealed class PatienceTests : IAsyncLifetime
             Assert.Equal(MessageCodes.Get + 1, (await wire.Read())!.Value.Code);
         }
 
-        await PassMinutes();
-        Assert.Null(await ReadOrNull(wire));
+        await AssertTimesOut(wire);
         await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
@@ -68,8 +67,7 @@ public sealed class PatienceTests : IAsyncLifetime
         using var idle = new Wire(closed.Port);
         using var authenticated = new Wire(closed.Port);
         await authenticated.Request(MessageCodes.Authenticate, new RpbAuthReq { User = ByteString.CopyFromUtf8("u"), Password = ByteString.CopyFromUtf8("secret") }, RpbGetResp.Parser);
-        await PassMinutes();
-        Assert.Null(await ReadOrNull(idle));
+        await AssertTimesOut(idle);
         await authenticated.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
     }
 
@@ -111,6 +109,18 @@ public sealed class PatienceTests : IAsyncLifetime
     }
 
     // The timer seen earlier may not be the one under test, which can start slightly later, so step repeatedly.
+    private async Task AssertTimesOut(Wire wire)
+    {
+        var response = ReadOrNull(wire);
+        await Until(() =>
+        {
+            _time.Step(TimeSpan.FromSeconds(60));
+            return response.IsCompleted;
+        });
+        Assert.Null(await response);
+    }
+
+    // Steps a fixed number of times, because reading to detect the disconnect would unblock the server.
     private async Task PassMinutes()
     {
         for (var i = 0; i < 20; i++)
