@@ -155,7 +155,7 @@ internal sealed record RingDefinition(
         var owners = before is null ? [] : Owners(before);
         if (SharesChanged)
         {
-            var placed = Placement.Assign(members, Founding.PartitionCount, Founding.PlacementNVal, owners);
+            var placed = PlacementCache.Assign(members, Founding.PartitionCount, Founding.PlacementNVal, owners);
             return new PlacedRing(new Ring(members, placed.Owners), placed.Violations);
         }
 

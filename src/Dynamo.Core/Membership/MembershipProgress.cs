@@ -35,8 +35,7 @@ internal sealed class MembershipProgress
     public IEnumerable<NodeId> Participants(int version)
     {
         var dead = DeclaredDeadFrom(version);
-        var before = _versions[version - 1].Members.Select(static m => m.Node);
-        return before.Union(_versions[version].Members.Select(static m => m.Node)).Where(node => !dead.Contains(node));
+        return _versions[version - 1].Nodes.Union(_versions[version].Nodes).Where(node => !dead.Contains(node));
     }
 
     /// <summary>Returns whether all of a node's writes go to this version or a later one.</summary>

@@ -7,13 +7,17 @@ namespace Dynamo.Core;
 internal static class RingPhases
 {
     /// <summary>Returns the members of the settled and pending rings and the leaving nodes, except dead ones.</summary>
-    public static IEnumerable<NodeId> Participants(MembershipHistory history, RingState state) =>
-        MembersOf(history.Fold().Versions[state.Settled.Number..]).Union(state.Leaving)
-            .Where(node => !state.Gone.Contains(node)).Order();
+    public static IEnumerable<NodeId> Participants(MembershipHistory history, RingState state)
+    {
+        var members = MembersOf(history.Fold().Versions[state.Settled.Number..]);
+        return state.Leaving.IsEmpty && state.Gone.IsEmpty
+            ? members
+            : members.Union(state.Leaving).Where(node => !state.Gone.Contains(node)).Order();
+    }
 
     /// <summary>Returns the nodes that are members of any of the versions, sorted by name.</summary>
     public static IEnumerable<NodeId> MembersOf(ImmutableArray<RingVersion> versions) =>
-        versions.SelectMany(static version => version.Members.Select(static m => m.Node)).Distinct().Order();
+        versions is [var only] ? only.Nodes : versions.SelectMany(static version => version.Nodes).Distinct().Order();
 
     /// <summary>Returns the rings to use and the node's role in them; the caller adds the protocol level.</summary>
     public static RingState StateOf(

@@ -33,6 +33,9 @@ public sealed class RingVersion : IEquatable<RingVersion>
     /// <summary>The members, sorted by name. Allocates a new array, but does not run placement.</summary>
     public ImmutableArray<RingMember> Members => [.. _definition.Members.Values];
 
+    /// <summary>The names of the members, sorted. They are cached, because every gossip round needs them.</summary>
+    internal ImmutableArray<NodeId> Nodes => field.IsDefault ? field = [.. _definition.Members.Keys] : field;
+
     /// <summary>Returns whether a node is a member, without running placement.</summary>
     public bool HasMember(NodeId node) => _definition.Members.ContainsKey(node);
 

@@ -17,6 +17,7 @@ internal sealed class PlacementProblem
         Q = q;
         N = Math.Min(targetN, q);
         Nodes = Array.ConvertAll(sorted, m => m.Node);
+        ConflictDistance = Nodes.Length < N ? 0 : N - 1;
         Weights = Array.ConvertAll(sorted, m => m.Weight);
         var zones = sorted.Select(m => m.Zone).Distinct().ToArray();
         Array.Sort(zones, string.CompareOrdinal);
@@ -61,7 +62,7 @@ internal sealed class PlacementProblem
 
     /// <summary>The distance within which partitions must have distinct owners.</summary>
     /// <remarks>It is 0 with fewer than N nodes, because every preference list then contains all of them.</remarks>
-    public int ConflictDistance => Nodes.Length < N ? 0 : N - 1;
+    public int ConflictDistance { get; }
 
     /// <summary>Whether distinct zones take priority over shares, which requires at least N zones.</summary>
     public bool EnforcesZones => ConflictDistance > 0 && ZoneCount >= N;
