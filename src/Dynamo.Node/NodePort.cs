@@ -8,9 +8,9 @@ using Dynamo.Telemetry;
 namespace Dynamo.Node;
 
 /// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
-internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePort
+internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodePort
 {
-    private volatile DynamoSystem _node = first;
+    private volatile DynamoSystem _node = initial;
 
     /// <summary>The actors that currently serve requests.</summary>
     public DynamoSystem Node { set => _node = value; }
@@ -30,14 +30,14 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
     public Task<SyncProgress?> Repair() => _node.Repair();
     public Task<SyncProgress?> RepairProgress() => _node.RepairProgress();
 
-    public async Task<MembershipAnswer<MembershipStatus>> Membership() => Answer(await _node.Membership().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
+    public async Task<MembershipAnswer<MembershipStatus>> Membership() => StatusOf(await _node.Membership().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
 
     public async Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force) =>
         await _node.Stage(change, force).ConfigureAwait(false) is { Length: > 0 } refusal
             ? new MembershipAnswer<MembershipStatus>(null, refusal)
             : await Membership().ConfigureAwait(false);
 
-    public async Task<MembershipAnswer<MembershipStatus>> ClearStaged() => Answer(await _node.ClearStaged().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
+    public async Task<MembershipAnswer<MembershipStatus>> ClearStaged() => StatusOf(await _node.ClearStaged().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
 
     public async Task<MembershipAnswer<MembershipPlan>> Plan() =>
         await _node.Plan().ConfigureAwait(false) is { } plan ? new MembershipAnswer<MembershipPlan>(plan) : Stopped<MembershipPlan>();
@@ -46,15 +46,15 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
         await _node.Commit(plan => PlanMark.Check(plan, basedOn)).ConfigureAwait(false) switch
         {
             null => Stopped<MembershipPlan>(),
-            { Item2.Length: > 0 } refused => new MembershipAnswer<MembershipPlan>(null, refused.Item2),
-            var done => new MembershipAnswer<MembershipPlan>(done.Item1),
+            (_, { Length: > 0 } error) => new MembershipAnswer<MembershipPlan>(null, error),
+            (var committed, _) => new MembershipAnswer<MembershipPlan>(committed),
         };
 
     public Task<NodeStatus> Status()
     {
-        var (node, store, view, held) = (_node, _node.Store, _node.View, _node.Store.Counts());
+        var (node, store, view, counts) = (_node, _node.Store, _node.View, _node.Store.Counts());
         return Task.FromResult(new NodeStatus(
-            "akka", Environment.ProcessId, store.Name, store.Error, held.Records, held.Tombstones, held.Partitions,
+            "akka", Environment.ProcessId, store.Name, store.Error, counts.Records, counts.Tombstones, counts.Partitions,
             store.HintOwners().ToImmutableSortedDictionary(static o => o.Name, store.HintCount),
             [.. view.Everybody.Select(n => new NodeReachability(n, view.IsReachable(n), node.HttpUrlOf(n)) { RoundTrip = view.WayTo(n) })],
             node.RequestsInFlight, node.Counters())
@@ -104,7 +104,7 @@ internal sealed class NodePort(DynamoSystem first, BackupJob backups) : INodePor
 
     private string StartupReasonOf(ClusterView view) => view.Rings is { IsAsking: true } ? RingState.AskingSentence(Self) : "";
 
-    private static MembershipAnswer<MembershipStatus> Answer(MembershipNow? now, SyncProgress? sync) => now is null
+    private static MembershipAnswer<MembershipStatus> StatusOf(MembershipNow? now, SyncProgress? sync) => now is null
         ? Stopped<MembershipStatus>()
         : new(MembershipStatus.Of(now.History, now.Rings, now.Standings, sync?.TransfersLeft ?? 0, now.Staged));
 
