@@ -13,9 +13,9 @@ public abstract class StoredData
     {
         ArgumentNullException.ThrowIfNull(key);
         Key = key.ToPlain();
-        if (!Key.TryCreateData(
-            TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket), Key.Name, out _storageKey, out var error))
-            throw new ArgumentException(error, nameof(key));
+        var (type, bucket) = (TypedBucket.TypeOf(Key.Bucket), TypedBucket.BucketOf(Key.Bucket));
+        if (Key.CreateData(type, bucket, Key.Name, out _storageKey) is { } error)
+            throw new ArgumentException(error.Message, nameof(key));
         (Store, Root, _version) = (store, DataPath.Root(kind), version);
     }
 

@@ -12,6 +12,7 @@ namespace Dynamo.Client.Tests;
 /// The periodic refresh is set to one hour, so the client learns of a new ring only because responses show that its
 /// ring is stale.
 /// </remarks>
+[Trait("Speed", "Slow")]
 public sealed class ChangedRingTests
 {
     private const int Keys = 60;

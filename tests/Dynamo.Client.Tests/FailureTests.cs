@@ -4,6 +4,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>A running client while nodes are killed and restarted.</summary>
+[Trait("Speed", "Slow")]
 public sealed class FailureTests : IAsyncLifetime
 {
     private readonly ThreeNodes _nodes = new();

@@ -12,6 +12,7 @@ namespace Dynamo.Client.Tests;
 /// <summary>A client, a node and an embedded cluster leak no threads or file descriptors.</summary>
 /// <remarks><c>DYNAMO_ROUNDS=100</c> compares round 10 with round 100. The default is 8 rounds.</remarks>
 [Collection(nameof(Alone))]
+[Trait("Speed", "Slow")]
 public sealed class LeftoverTests : IDisposable
 {
     private static readonly int Rounds =

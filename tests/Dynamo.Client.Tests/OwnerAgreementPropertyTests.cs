@@ -9,6 +9,7 @@ namespace Dynamo.Client.Tests;
 /// A client-coordinated get returns what a coordinating node would, given the same responses, and never misses an
 /// acknowledged write.
 /// </summary>
+[Trait("Speed", "Slow")]
 public sealed class OwnerAgreementPropertyTests(ITestOutputHelper output)
 {
     private static readonly NodeSettings Settings = NodeSettings.Standard with

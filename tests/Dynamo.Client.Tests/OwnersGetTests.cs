@@ -8,6 +8,7 @@ using static Dynamo.Core.MembershipChange;
 namespace Dynamo.Client.Tests;
 
 /// <summary>Client-coordinated gets against nodes over real connections. Section 6.4.</summary>
+[Trait("Speed", "Slow")]
 public sealed class OwnersGetTests : IAsyncLifetime
 {
     private readonly ThreeNodes _nodes = new();

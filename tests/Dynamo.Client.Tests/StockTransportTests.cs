@@ -9,6 +9,7 @@ using Dynamo.Storage;
 namespace Dynamo.Client.Tests;
 
 /// <summary>The client against a node that accepts only Akka.Remote connections, as earlier versions do.</summary>
+[Trait("Speed", "Slow")]
 public sealed class StockTransportTests
 {
     [Theory]

@@ -10,6 +10,7 @@ using Dynamo.Storage;
 namespace Dynamo.Client.Tests;
 
 /// <summary>The client against a node that requires TLS.</summary>
+[Trait("Speed", "Slow")]
 public sealed class TlsClientTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-tls-").FullName;
@@ -69,8 +70,12 @@ public sealed class TlsClientTests : IAsyncLifetime
     [Fact]
     public async Task A_verifying_client_rejects_a_node_with_an_untrusted_certificate()
     {
-        await using var client = Client(DynamoClient.TlsConfig(Certificate, "a\"b\\c${d}", verifyDialled: true), useClusterClient: false);
-        Assert.IsNotType<Stored>((await client.Put("b", "verified", "milk"u8.ToArray())).Outcome);
+        await using var client = Client(DynamoClient.TlsConfig(Certificate, "a\"b\\c${d}", verifyDialled: true), useClusterClient: false, seconds: 1);
+        // A timeout alone proves nothing, so wait until the rejection names the handshake.
+        await LoopbackCluster.Until(
+            () => Assert.IsType<NotReady>(client.Put("b", "verified", "milk"u8.ToArray()).Result.Outcome).Message
+                .Contains("TLS handshake failed", StringComparison.Ordinal),
+            "the client reports the failed handshake");
     }
 
     private DynamoClient Client(Config tls, bool useClusterClient, int seconds = 5)

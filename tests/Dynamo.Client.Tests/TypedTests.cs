@@ -7,6 +7,7 @@ using Dynamo.Core;
 namespace Dynamo.Client.Tests;
 
 /// <summary>Typed reads, writes and concurrent updates against a real cluster.</summary>
+[Trait("Speed", "Slow")]
 public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
 {
     private DynamoClient Client() => DynamoClient.Start(

@@ -16,7 +16,7 @@ public static class DynamoCacheExtensions
     public static IServiceCollection AddDynamoDistributedCache(this IServiceCollection services, string bucket = "cache")
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (Dynamo.Core.Key.CheckBucket(bucket) is { Length: > 0 } error) throw new ArgumentException(error, nameof(bucket));
+        if (Dynamo.Core.Key.ValidateBucket(bucket) is { } error) throw new ArgumentException(error.Message, nameof(bucket));
         services.AddSingleton(new BucketRule(bucket, CacheEntry.Newest));
         return services.AddSingleton<IDistributedCache>(
             provider => new DynamoCache(provider.GetRequiredService<DynamoClient>(), bucket, provider.GetService<TimeProvider>() ?? TimeProvider.System));

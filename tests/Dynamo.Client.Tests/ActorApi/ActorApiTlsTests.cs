@@ -8,6 +8,7 @@ using Dynamo.Storage;
 namespace Dynamo.Client.Tests;
 
 /// <summary>Commands over Akka's stock transport to a node that requires TLS.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ActorApiTlsTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-tls-").FullName;
