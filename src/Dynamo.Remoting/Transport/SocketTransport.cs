@@ -82,7 +82,7 @@ public sealed class SocketTransport : Transport
             _local = address;
             _ = Accept(server);
             if (_settings.Tls is { } tls)
-                _certificateTimer = new Timer(_ => CheckCertificate(tls), null, CertificateCheckInterval, CertificateCheckInterval);
+                _certificateTimer = StartTimer(CertificateCheckInterval, () => CheckCertificate(tls));
             return (address, _listener);
         }
         catch (Exception)
@@ -195,6 +195,8 @@ public sealed class SocketTransport : Transport
         if (_tlsCloseCounts.Count >= MaxTrackedPeers) _tlsCloseCounts.Clear();
         return _tlsCloseCounts.AddOrUpdate(remote, 1, static (_, closes) => closes + 1) == TlsClosesBeforeReport;
     }
+
+    private static Timer StartTimer(TimeSpan interval, Action tick) => new(_ => tick(), null, interval, interval);
 
     private void CheckCertificate(TlsHandshake tls)
     {

@@ -16,6 +16,7 @@ using OpenTelemetry;
 namespace Dynamo.Hosting.Tests;
 
 /// <summary>ASP.NET Core sessions and caches shared by two application instances while nodes are killed.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ApplicationTests : IAsyncLifetime
 {
     private readonly LoopbackCluster _nodes = LoopbackCluster.Of(3);

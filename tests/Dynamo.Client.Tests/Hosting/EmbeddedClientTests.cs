@@ -15,6 +15,7 @@ using Microsoft.Extensions.Logging;
 namespace Dynamo.Hosting.Tests;
 
 /// <summary>The application client connected to an embedded cluster, as in an application's tests.</summary>
+[Trait("Speed", "Slow")]
 public sealed class EmbeddedClientTests : IAsyncLifetime
 {
     private readonly EmbeddedCluster _cluster = EmbeddedCluster.Start(new EmbeddedOptions { Partitions = 16 });

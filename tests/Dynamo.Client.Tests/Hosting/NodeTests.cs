@@ -16,6 +16,7 @@ using Microsoft.Extensions.Logging;
 namespace Dynamo.Hosting.Tests;
 
 /// <summary>A node hosted in an application's process, with and without the application's own actor system.</summary>
+[Trait("Speed", "Slow")]
 public sealed class NodeTests
 {
     private readonly string _contact = LoopbackCluster.FreePorts(new NodeId("node1"))[new NodeId("node1")] is var at ? $"{at.Host}:{at.Port}" : "";
