@@ -42,7 +42,7 @@ public sealed class QueryTarget : FuzzTarget
         }
 
         const int n = 3;
-        if (OperationQuery.Read(target, n, out var query) is { Length: > 0 } message) return Refused(message);
+        if (OperationQuery.Parse(target, n, out var query) is { Message: var message }) return Refused(message);
         foreach (var size in (QuorumSize[])[query.Get.R, query.Put.W])
             if (!size.IsDefault && size.Resolve(n) is < 1 or > n) throw new FuzzException($"{size} of {n} was accepted.");
         return "read";
@@ -113,12 +113,12 @@ public sealed class JsonTarget : FuzzTarget
 
     public override string Try(ReadOnlyMemory<byte> input)
     {
-        var message = PropertiesEndpoint.Apply(input, BucketProperties.Standard, out var changed);
+        var message = PropertiesEndpoint.ParseUpdate(input, BucketProperties.Standard, out var changed)?.Message ?? "";
         if (message.Length == 0 && changed.Check() is { Length: > 0 }) _ = "refused by the check that follows";
         foreach (var kind in (string[])["join", "leave", "remove", "replace", "weight"])
         {
             var known = MembershipBody.AllowedFields(kind);
-            if (MembershipBody.Read(input, known, out var body) is { Length: > 0 } bodyError) Refused(bodyError);
+            if (MembershipBody.Parse(input, known, out var body) is { Message: var bodyError }) Refused(bodyError);
             else
             {
                 _ = (body.Text("node"), body.Weight);

@@ -36,14 +36,14 @@ public sealed class KeptHeadersTarget : FuzzTarget
         string[] names = ["Link", "X-Riak-Index-a_int", "X-Riak-Index-a_bin", "X-Riak-Meta-A", "X-Dynamo-Index-a_bin"];
         foreach (var (name, text) in names.Zip(lines))
             if (text.Length > 0) request.Headers[name] = text;
-        if (ValueHeaders.Read(request, out var value) is { Length: > 0 } message) return Refused(message);
+        if (ValueHeaders.Parse(request.Headers, out var value) is { Message: var message }) return Refused(message);
 
         // Writing the returned headers back must produce the same value.
         var again = new DefaultHttpContext().Request;
         again.ContentType = "a/b";
         again.Headers.Link = ValueHeaders.Links(value, "/buckets/b");
         foreach (var (name, text) in ValueHeaders.Of(value)) again.Headers[name] = text;
-        if (ValueHeaders.Read(again, out var same) is { Length: > 0 } roundTripError) throw new FuzzException($"The returned headers are rejected: {roundTripError}");
+        if (ValueHeaders.Parse(again.Headers, out var same) is { Message: var roundTripError }) throw new FuzzException($"The returned headers are rejected: {roundTripError}");
         // Control characters are returned as spaces to prevent header injection, so they do not round-trip.
         if (lines.Any(static line => line.Any(static c => c is < ' ' or '\u007f'))) return "read";
         if (ValueHeaders.Links(same, "/buckets/b") != ValueHeaders.Links(value, "/buckets/b")) throw new FuzzException("Links change when they are written back.");

@@ -78,7 +78,7 @@ internal sealed class RiakValues(IEnumerable<string> commonHeaders)
                 Add(MetaPrefix + HeaderText.Read(name), text);
         }
 
-        var error = ValueHeaders.Read(headers, out var head);
+        var error = ValueHeaders.Parse(headers, out var head)?.Message ?? "";
         value = new Value
         {
             ContentType = head.ContentType,

@@ -44,9 +44,6 @@ internal sealed class MembershipBody
         }
     }
 
-    public static string Read(ReadOnlyMemory<byte> bytes, string[] allowedFields, out MembershipBody body) =>
-        Parse(bytes, allowedFields, out body)?.Message ?? "";
-
     /// <summary>Builds the change for a kind (the last path segment).</summary>
     public DynamoError? ToChange(string kind, ChangeOrigin origin, out MembershipChange change)
     {

@@ -115,9 +115,6 @@ internal static class PropertiesEndpoint
         }
     }
 
-    public static string Apply(ReadOnlyMemory<byte> body, BucketProperties properties, out BucketProperties changed) =>
-        ParseUpdate(body, properties, out changed)?.Message ?? "";
-
     /// <summary>Accepts precisions from 4 up to the fixed one, which is at least as accurate as requested.</summary>
     public static DynamoError? CheckHllPrecision(int? bits) => bits is >= 4 and <= HllPrecision ? null
         : DynamoError.Invalid($"hll_precision must be 4 to {HllPrecision}; {HllPrecision} is always used.");

@@ -44,9 +44,6 @@ internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vt
         return null;
     }
 
-    public static string Read(RequestTarget target, int n, out OperationQuery query) =>
-        Parse(target, n, out query)?.Message ?? "";
-
     /// <summary>Parses a write's parameters, including <c>node_confirms</c>.</summary>
     public static DynamoError? ParseWrite(RequestTarget target, BucketProperties bucket, out OperationQuery query)
     {

@@ -30,8 +30,6 @@ internal static class TtlText
         return null;
     }
 
-    public static string Read(string text, out TimeSpan ttl) => Parse(text, out ttl)?.Message ?? "";
-
     /// <summary>Formats a TTL as seconds, with up to three decimals.</summary>
     public static string Write(TimeSpan ttl) => ttl.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
 }

@@ -11,10 +11,6 @@ internal static class ValueHeaders
 {
     private const string MetaPrefix = "X-Riak-Meta-";
 
-    public static string Read(HttpRequest request, out Value value) => Read(request.Headers, out value);
-
-    public static string Read(IHeaderDictionary headers, out Value value) => Parse(headers, out value)?.Message ?? "";
-
     /// <summary>Builds a value, without its body, from raw request headers; see <see cref="HeaderText"/>.</summary>
     public static DynamoError? Parse(IHeaderDictionary headers, out Value value)
     {
