@@ -32,7 +32,7 @@ catch (ActorNotFoundException)
 // Ask: one command, one reply. The context from the read makes the write replace what was read.
 var read = await node.Ask<DynamoReply>(new Get("greetings", "sample"), timeout);
 var put = await node.Ask<DynamoReply>(new Put("greetings", "sample", "hello") { Context = read.Context }, timeout);
-Console.WriteLine($"Put: {put.Outcome.Sentence}");
+Console.WriteLine($"Put: {put.Outcome.Message}");
 
 // ClusterClient: the same commands, through whichever node's receptionist is reachable.
 var receptionist = ActorPath.Parse($"{address}/system/receptionist");
@@ -49,5 +49,5 @@ var visits = await counter.Ask<VisitCount>(new GetVisitCount(), timeout);
 Console.WriteLine($"Visits: {visits.Total}");
 
 var deleted = await node.Ask<DynamoReply>(new Delete("greetings", "sample") { Context = read.Context }, timeout);
-Console.WriteLine($"Delete: {deleted.Outcome.Sentence}");
+Console.WriteLine($"Delete: {deleted.Outcome.Message}");
 return put.Outcome is Stored && deleted.Outcome is Stored ? 0 : 1;

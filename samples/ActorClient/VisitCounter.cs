@@ -47,12 +47,12 @@ internal sealed class VisitCounter : ReceiveActor, IWithTimers
         {
             Respond(tag, reply.IsSuccess
                 ? new VisitCount(reply.Count ?? 0)
-                : new Status.Failure(new InvalidOperationException(reply.Outcome.Sentence)));
+                : new Status.Failure(new InvalidOperationException(reply.Outcome.Message)));
         }
         else if (!reply.IsSuccess)
         {
             // An increment is not idempotent, so it is not retried.
-            _log.Error("A visit may not have been counted. {0}", reply.Outcome.Sentence);
+            _log.Error("A visit may not have been counted. {0}", reply.Outcome.Message);
         }
     }
 
