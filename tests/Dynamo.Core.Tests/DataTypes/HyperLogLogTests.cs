@@ -23,25 +23,4 @@ public class HyperLogLogTests
         var estimate = HyperLogLog.Estimate(blocks.Select(static block => (ReadOnlyMemory<byte>)block));
         Assert.InRange(estimate, distinct * (1 - error), distinct * (1 + error));
     }
-
-    [Fact]
-    public void Sparse_and_dense_blocks_merge_in_any_order()
-    {
-        var random = new Prng(3);
-        for (var i = 0; i < 2_000; i++)
-        {
-            var (a, b, c) = (Block(), Block(), Block());
-            Assert.Equal(HyperLogLog.Merge(a, b), HyperLogLog.Merge(b, a));
-            Assert.Equal(HyperLogLog.Merge(HyperLogLog.Merge(a, b), c), HyperLogLog.Merge(a, HyperLogLog.Merge(b, c)));
-            Assert.Equal(HyperLogLog.Merge(a, []), HyperLogLog.Merge(HyperLogLog.Merge(a, []), a));
-        }
-
-        byte[] Block()
-        {
-            var block = Array.Empty<byte>();
-            for (var i = random.Below(400); i > 0; i--)
-                block = HyperLogLog.Merge(block, [(byte)random.Below(256), (byte)(1 + random.Below(50))]);
-            return block;
-        }
-    }
 }

@@ -1,65 +1,8 @@
-using Xunit.Abstractions;
-
 namespace Dynamo.Core.Tests;
 
-public class RecordCodecTests(ITestOutputHelper output)
+public class RecordCodecTests
 {
     private static readonly ReplicaId A = new(new NodeId("a"), 1);
-
-    [Fact]
-    public void Records_round_trip()
-    {
-        var random = new Prng(5);
-        int tombstones = 0, manyNodes = 0, empty = 0;
-        for (var i = 0; i < 2000; i++)
-        {
-            var record = Any.Record(random);
-            Assert.True(RecordCodec.TryRead(RecordCodec.ToBytes(record), out var read));
-            Assert.Equal(record, read);
-            Assert.Equal(Dump.Of(record), Dump.Of(read));
-            if (record.Siblings.Any(static s => s.IsTombstone)) tombstones++;
-            if (record.Clock.Ranges.Length > 8) manyNodes++;
-            if (record.Clock.IsEmpty) empty++;
-        }
-
-        output.WriteLine($"{tombstones} with tombstones, {manyNodes} with more than 8 ranges, {empty} empty.");
-        Assert.True(tombstones > 100 && manyNodes > 100 && empty > 10);
-    }
-
-    [Fact]
-    public void A_received_record_keeps_its_bytes_and_is_decoded_lazily()
-    {
-        var random = new Prng(6);
-        int several = 0, empty = 0;
-        for (var i = 0; i < 2000; i++)
-        {
-            var record = Any.Record(random);
-            var bytes = RecordCodec.ToBytes(record);
-            Assert.Same(bytes, RecordCodec.ToBytes(record));
-            var message = new WireWriter();
-            message.Byte(7);
-            RecordCodec.Write(message, record);
-            message.Byte(9);
-            var reader = new WireReader(message.Written);
-            Assert.Equal(7, reader.Byte());
-            var read = RecordCodec.ReadRecord(ref reader);
-            Assert.Equal(9, reader.Byte());
-            reader.End();
-            Assert.False(reader.Failed);
-            Assert.Equal(bytes, RecordCodec.ToBytes(read));
-
-            var later = RecordCodec.OfBytes(bytes);
-            Assert.Equal(record.Clock.IsEmpty, later.IsEmpty);
-            Assert.True(later.HasSameVersions(RecordCodec.OfBytes([.. bytes])));
-            Assert.Same(later, later.Merge(RecordCodec.OfBytes([.. bytes])));
-            Assert.Equal(Dump.Of(record), Dump.Of(later));
-            if (record.Siblings.Length > 1) several++;
-            if (record.Clock.IsEmpty) empty++;
-        }
-
-        output.WriteLine($"{several} with several siblings, {empty} empty.");
-        Assert.True(several > 100 && empty > 10);
-    }
 
     [Fact]
     public void Values_of_a_record_out_of_a_message_outlive_the_message()

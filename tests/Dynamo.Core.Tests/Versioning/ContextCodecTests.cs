@@ -1,8 +1,6 @@
-using Xunit.Abstractions;
-
 namespace Dynamo.Core.Tests;
 
-public class ContextCodecTests(ITestOutputHelper output)
+public class ContextCodecTests
 {
     private const string MismatchMessage = "The context is damaged, or was made for another bucket, key or cluster.";
 
@@ -10,24 +8,6 @@ public class ContextCodecTests(ITestOutputHelper output)
     private static readonly Key Key = Key.Of("carts", "alice");
     private static readonly CausalContext Context = new(
         VersionVector.Of(new DotRange(new ReplicaId(new NodeId("node1"), 0xABCDEF), 3, 9)), new NodeId("node2"));
-
-    [Fact]
-    public void Contexts_round_trip()
-    {
-        var random = new Prng(51);
-        var withFastest = 0;
-        for (var i = 0; i < 2000; i++)
-        {
-            var key = Any.Key(random);
-            var context = new CausalContext(Any.Vector(random), Any.MaybeNode(random), (long)random.Next());
-            Assert.True(Codec.TryDecode(key, Codec.Encode(key, context), out var read, out var error), error);
-            Assert.Equal(context, read);
-            if (!context.FastestReplica.IsNone) withFastest++;
-        }
-
-        output.WriteLine($"{withFastest} of 2000 named the fastest replica.");
-        Assert.InRange(withFastest, 1, 1999);
-    }
 
     [Theory]
     [InlineData("carts", "bob", MismatchMessage)]

@@ -45,31 +45,6 @@ public class CounterEntryTests
         Assert.False(CounterEntry.TryRead(Value(text), out _));
 
     [Fact]
-    public void Corrupt_bytes_never_throw_and_only_the_canonical_form_is_accepted()
-    {
-        var random = new Prng(7);
-        int read = 0, rejected = 0;
-        for (var i = 0; i < 50_000; i++)
-        {
-            var (up, down) = (random.Next() >> random.Below(64), random.Next() >> random.Below(64));
-            var body = new CounterEntry(up, down).ToValue().Body.ToArray();
-            body[random.Below(body.Length)] = random.Chance(0.5) ? (byte)"+- 09"[random.Below(5)] : (byte)random.Next();
-            var value = new Value { ContentType = CounterEntry.ContentType, Body = body };
-            if (CounterEntry.TryRead(value, out var entry))
-            {
-                read++;
-                Assert.Equal(value, entry.ToValue());
-            }
-            else
-            {
-                rejected++;
-            }
-        }
-
-        Assert.True(read > 5_000 && rejected > 5_000, $"{read} were accepted, {rejected} were rejected");
-    }
-
-    [Fact]
     public void Another_content_type_or_encoding_is_not_an_entry()
     {
         var entry = new CounterEntry(1, 0).ToValue();

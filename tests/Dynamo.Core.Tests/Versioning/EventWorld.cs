@@ -10,19 +10,16 @@ namespace Dynamo.Core.Tests;
 /// </remarks>
 public sealed class EventWorld
 {
-    private readonly Prng _random;
     private readonly ClaimRule _rule;
     private readonly Store[] _stores;
     private readonly List<Event> _events = [];
     private readonly List<Context> _contexts = [new(VersionVector.Empty, [])];
 
-    /// <summary>Creates a deterministic model for the seed.</summary>
-    /// <param name="seed">Decides everything that happens.</param>
+    /// <summary>Creates a model whose rows are all empty.</summary>
     /// <param name="stores">How many stores there are; each has a row of its own and one hint.</param>
     /// <param name="rule">How a write's claim is found; all but the first are planted bugs.</param>
-    public EventWorld(ulong seed, int stores, ClaimRule rule)
+    public EventWorld(int stores, ClaimRule rule)
     {
-        _random = new Prng(seed);
         _rule = rule;
         _stores = [.. Enumerable.Range(1, stores).Select(static i => new Store(new(new NodeId($"n{i}"), 7)))];
     }
@@ -40,43 +37,30 @@ public sealed class EventWorld
         ForgettingOtherRows,
     }
 
-    /// <summary>A coverage statistic for the steps so far.</summary>
-    public int BlindPuts { get; private set; }
-
-    /// <inheritdoc cref="BlindPuts"/>
-    public int InformedPuts { get; private set; }
-
-    /// <inheritdoc cref="BlindPuts"/>
-    public int Merges { get; private set; }
-
-    /// <inheritdoc cref="BlindPuts"/>
-    public int LostRows { get; private set; }
-
-    /// <inheritdoc cref="BlindPuts"/>
+    /// <summary>The largest number of siblings that a read has returned.</summary>
     public int MaxSiblings { get; private set; }
 
-    /// <summary>Performs one random operation.</summary>
-    public void Step()
+    /// <summary>Performs one operation.</summary>
+    internal void Apply(WorldStep step)
     {
-        var store = _stores[_random.Below(_stores.Length)];
-        var row = store.Rows[_random.Chance(0.75) ? 0 : 1];
-        switch (_random.Below(20))
+        var store = _stores[step.Store % _stores.Length];
+        var row = store.Rows[step.OnHint ? 1 : 0];
+        switch (step)
         {
-            case < 9:
-                Put(store, row, _contexts[Math.Max(0, _contexts.Count - 1 - _random.Below(8))]);
+            case WorldStep.Put put:
+                Put(store, row, _contexts[Math.Max(0, _contexts.Count - 1 - put.ContextAge)]);
                 break;
-            case < 11:
+            case WorldStep.BlindPut:
                 Put(store, row, _contexts[0]);
                 break;
-            case < 17:
-                var other = _stores[_random.Below(_stores.Length)];
-                Merge(store, row, other.Rows[_random.Below(2)]);
+            case WorldStep.Merge merge:
+                Merge(store, row, _stores[merge.FromStore % _stores.Length].Rows[merge.FromHint ? 1 : 0]);
                 break;
-            case 17:
+            case WorldStep.LoseRow:
                 Lose(row);
                 break;
-            default:
-                store.Counter += (ulong)_random.Below(4); // Other keys of the partition.
+            case WorldStep.PutOtherKeys others:
+                store.Counter += (ulong)others.Count;
                 break;
         }
     }
@@ -110,8 +94,6 @@ public sealed class EventWorld
 
     private void Put(Store store, Row row, Context context)
     {
-        if (context.Events.Count == 0) BlindPuts++;
-        else InformedPuts++;
         if (row.Record.Clock.IsEmpty) row.Floor = store.Counter;
         store.Counter++;
         var dot = new Dot(store.Id, store.Counter);
@@ -138,7 +120,6 @@ public sealed class EventWorld
 
     private void Merge(Store store, Row to, Row from)
     {
-        Merges++;
         if (to.Record.Clock.IsEmpty) to.Floor = store.Counter;
         to.Record = to.Record.Merge(from.Record);
         to.Received.UnionWith(from.Received);
@@ -146,9 +127,8 @@ public sealed class EventWorld
     }
 
     // The row is gone; the store, its generation and its counter live on. A delivered hint goes in the same way.
-    private void Lose(Row row)
+    private static void Lose(Row row)
     {
-        LostRows++;
         row.Record = Record.Empty;
         row.Received.Clear();
     }
@@ -186,4 +166,24 @@ public sealed class EventWorld
     }
 
     private sealed record Context(VersionVector Vector, HashSet<Event> Events);
+}
+
+/// <summary>An operation on one row of an <see cref="EventWorld"/>: a store's own row, or its hint.</summary>
+internal abstract record WorldStep
+{
+    public int Store { get; init; }
+
+    public bool OnHint { get; init; }
+
+    /// <summary>A put with the context that was returned <paramref name="ContextAge"/> responses ago.</summary>
+    public sealed record Put(int ContextAge) : WorldStep;
+
+    public sealed record BlindPut : WorldStep;
+
+    public sealed record Merge(int FromStore, bool FromHint) : WorldStep;
+
+    public sealed record LoseRow : WorldStep;
+
+    /// <summary>Puts of other keys in the partition, which advance the store's counter.</summary>
+    public sealed record PutOtherKeys(int Count) : WorldStep;
 }

@@ -1,54 +1,54 @@
-using Xunit.Abstractions;
+using CsCheck;
 
 namespace Dynamo.Core.Tests;
 
-/// <summary>Siblings after random puts, merges and lost rows are exactly what a set of events says they are.</summary>
-public class RecordModelTests(ITestOutputHelper output)
+/// <summary>After random puts, merges and lost rows, the siblings match those of a model without counters.</summary>
+public class RecordModelTests
 {
-    private const int Worlds = 300, Steps = 60;
+    private static readonly Gen<WorldStep> Steps = Gen.Select(
+        Gen.Frequency<WorldStep>(
+            (9, Gen.Int[0, 7].Select(static age => new WorldStep.Put(age))),
+            (2, Gen.Const(new WorldStep.BlindPut())),
+            (6, Gen.Select(Gen.Int[0, 3], Gen.Bool, static (store, isHint) => new WorldStep.Merge(store, isHint))),
+            (1, Gen.Const(new WorldStep.LoseRow())),
+            (2, Gen.Int[1, 3].Select(static count => new WorldStep.PutOtherKeys(count)))),
+        Gen.Int[0, 3],
+        Gen.Frequency((3, false), (1, true)),
+        static (step, store, onHint) => step with { Store = store, OnHint = onHint });
+
+    private static readonly Gen<(int Stores, WorldStep[] Steps)> Histories =
+        Gen.Select(Gen.Int[2, 4], Steps.Array[1, 80]);
 
     [Fact]
-    public void Records_agree_with_the_events_behind_them()
-    {
-        int blind = 0, informed = 0, merges = 0, lost = 0, maxSiblings = 0;
-        for (ulong seed = 1; seed <= Worlds; seed++)
-        {
-            var world = new EventWorld(seed, stores: 2 + (int)(seed % 3), EventWorld.ClaimRule.AboveFloor);
-            for (var step = 0; step < Steps; step++)
-            {
-                world.Step();
-                var disagreement = world.FirstDisagreement();
-                Assert.True(disagreement is null, $"Seed {seed}, step {step}: {disagreement}");
-            }
-
-            world.MergeAll();
-            Assert.Null(world.FirstDisagreement());
-            blind += world.BlindPuts;
-            informed += world.InformedPuts;
-            merges += world.Merges;
-            lost += world.LostRows;
-            maxSiblings = Math.Max(maxSiblings, world.MaxSiblings);
-        }
-
-        output.WriteLine($"{Worlds} worlds: {blind} blind puts, {informed} informed, {merges} merges, {lost} lost rows; "
-            + $"at most {maxSiblings} siblings.");
-        Assert.True(blind > Worlds && informed > Worlds && merges > Worlds && lost > Worlds && maxSiblings > 3);
-    }
+    public void Records_agree_with_the_events_behind_them() => Property.ForAll(Histories, cases: 400)
+        .Covering("more than three siblings", 5, static history => Replay(history).MaxSiblings > 3)
+        .Check(static history => Assert.Null(FirstDisagreement(history, EventWorld.ClaimRule.AboveFloor)));
 
     [Theory]
     [InlineData(EventWorld.ClaimRule.AboveLastDot)]
     [InlineData(EventWorld.ClaimRule.ForgettingOtherRows)]
-    public void The_model_catches_a_coordinator_that_claims_too_much(EventWorld.ClaimRule planted)
+    public void The_model_catches_a_coordinator_that_claims_too_much(EventWorld.ClaimRule planted) => Property
+        .ForAll(Histories, cases: 100)
+        .Covering("the planted bug is caught", 10, history => FirstDisagreement(history, planted) is not null)
+        .Check(static history => Assert.Null(FirstDisagreement(history, EventWorld.ClaimRule.AboveFloor)));
+
+    private static string? FirstDisagreement((int Stores, WorldStep[] Steps) history, EventWorld.ClaimRule rule)
     {
-        var caught = 0;
-        for (ulong seed = 1; seed <= Worlds; seed++)
+        var world = new EventWorld(history.Stores, rule);
+        foreach (var step in history.Steps)
         {
-            var world = new EventWorld(seed, stores: 3, planted);
-            for (var step = 0; step < Steps && world.FirstDisagreement() is null; step++) world.Step();
-            if (world.FirstDisagreement() is not null) caught++;
+            world.Apply(step);
+            if (world.FirstDisagreement() is { } disagreement) return disagreement;
         }
 
-        output.WriteLine($"{planted} caught in {caught} of {Worlds} worlds.");
-        Assert.True(caught > Worlds / 10, $"The planted bug was caught in {caught} worlds only.");
+        world.MergeAll();
+        return world.FirstDisagreement();
+    }
+
+    private static EventWorld Replay((int Stores, WorldStep[] Steps) history)
+    {
+        var world = new EventWorld(history.Stores, EventWorld.ClaimRule.AboveFloor);
+        foreach (var step in history.Steps) world.Apply(step);
+        return world;
     }
 }

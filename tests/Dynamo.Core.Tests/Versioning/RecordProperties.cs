@@ -1,31 +1,66 @@
-using Xunit.Abstractions;
+using CsCheck;
 
 namespace Dynamo.Core.Tests;
 
 /// <summary>
 /// Record.Merge is associative, commutative and idempotent, and agrees with a model of seen and live dots.
 /// </summary>
-public class RecordProperties(ITestOutputHelper output)
+public class RecordProperties
 {
-    private const int Rounds = 20_000;
+    private const int Cases = 20_000;
 
-    private static readonly ReplicaId[] Replicas =
-    [
-        new(new NodeId("a"), 1), new(new NodeId("a"), 2), new(new NodeId("b"), 1),
-    ];
+    // One to three consecutive dots of a replica, each marked true if its version is still a sibling.
+    private static readonly Gen<(Dot Dot, bool IsLive)[]> DotRuns = Gen.Select(
+        Gen.OneOf(Gens.FewReplicas),
+        Gen.ULong[1, 6],
+        Gen.Frequency((7, false), (3, true)).Array[1, 3],
+        static (replica, first, live) =>
+            live.Select((isLive, i) => (new Dot(replica, first + (ulong)i), isLive)).ToArray());
+
+    // A sibling's contents follow from its dot, as they do when no dot is issued twice.
+    private static readonly Gen<Record> Records = DotRuns.Array[0, 4].Select(static runs =>
+    {
+        var dots = runs.SelectMany(static run => run).ToList();
+        var live = dots.Where(static d => d.IsLive).Select(static d => d.Dot).Distinct().Order();
+        return Gens.RecordOf(
+            VersionVector.Of([.. dots.Select(static d => DotRange.Of(d.Dot))]),
+            live.Select(static dot => new Sibling(dot, (long)dot.Counter, null)));
+    });
+
+    // A record may include the previous one, because independent clocks are rarely equal or ordered.
+    private static readonly Gen<(Record X, Record Y, Record Z)> Triples = Gen.Select(
+        Records, Records, Gen.Bool, Records, Gen.Bool,
+        static (x, y, yIncludesX, z, zIncludesY) =>
+        {
+            if (yIncludesX) y = Copy(x).Merge(y);
+            return (x, y, zIncludesY ? y.Merge(z) : z);
+        });
+
+    // Copies of one version, which differ in when it expires and in whether its value has been discarded.
+    private static readonly Gen<Record> ExpiringCopies = Gen.Select(
+        Gen.Bool,
+        Gen.Long[1, 3],
+        static (isDiscarded, expiresAt) =>
+        {
+            var dot = new Dot(Gens.FewReplicas[0], 1);
+            var sibling = new Sibling(dot, 1, isDiscarded ? null : new Value { Body = "v"u8.ToArray() });
+            return Gens.RecordOf(VersionVector.Of(DotRange.Of(dot)), [sibling with { ExpiresAt = expiresAt }]);
+        });
 
     [Fact]
-    public void Merging_is_associative_commutative_and_idempotent_and_agrees_with_the_model()
-    {
-        var random = new Prng(41);
-        int equal = 0, ordered = 0, concurrent = 0, superseded = 0, bothKept = 0, sameObject = 0;
-        for (var round = 0; round < Rounds; round++)
+    public void Merging_is_associative_commutative_and_idempotent_and_agrees_with_the_model() => Property
+        .ForAll(Triples, Cases)
+        .Covering("equal clocks", 2, static t => t.X.Clock.CompareWith(t.Y.Clock) is CausalOrder.Equal)
+        .Covering("ordered clocks", 2, static t => t.X.Clock.CompareWith(t.Y.Clock) is CausalOrder.Before)
+        .Covering("concurrent clocks", 2, static t => t.X.Clock.CompareWith(t.Y.Clock) is CausalOrder.Concurrent)
+        .Covering("a sibling is superseded", 2, static t => t.X.Siblings.Except(t.X.Merge(t.Y).Siblings).Any())
+        .Covering("both sides contribute siblings", 2, static t =>
+            t.X.Merge(t.Y).Siblings.Length > Math.Max(t.X.Siblings.Length, t.Y.Siblings.Length))
+        .Covering("the merge reuses an operand", 2, static t => ReferenceEquals(t.X.Merge(t.Y), t.X))
+        .Check(static triple =>
         {
-            var x = Generate(random);
-            var y = random.Chance(0.2) ? Copy(x) : random.Chance(0.3) ? x.Merge(Generate(random)) : Generate(random);
-            var z = random.Chance(0.3) ? y.Merge(Generate(random)) : Generate(random);
+            var (x, y, z) = triple;
             var merged = x.Merge(y);
-
             AssertIsModelMerge(x, y, merged);
             Assert.Equal(merged, y.Merge(x));
             Assert.Equal(merged.Merge(z), x.Merge(y.Merge(z)));
@@ -36,35 +71,17 @@ public class RecordProperties(ITestOutputHelper output)
             Assert.Equal(x, x.Merge(Record.Empty));
             Assert.Equal(x, Record.Empty.Merge(x));
             Assert.True(x.HasSameVersions(y) == x.Equals(y));
-
-            switch (x.Clock.CompareWith(y.Clock))
-            {
-                case CausalOrder.Equal: equal++; break;
-                case CausalOrder.Concurrent: concurrent++; break;
-                default: ordered++; break;
-            }
-
-            if (x.Siblings.Any(s => !merged.Siblings.Contains(s))) superseded++;
-            if (merged.Siblings.Length > x.Siblings.Length && merged.Siblings.Length > y.Siblings.Length) bothKept++;
-            if (ReferenceEquals(merged, x) || ReferenceEquals(merged, y)) sameObject++;
-        }
-
-        output.WriteLine(
-            $"{equal} with equal clocks, {ordered} ordered, {concurrent} concurrent; {superseded} lost a sibling, "
-            + $"{bothKept} gave more siblings than either had, {sameObject} made no new record.");
-        Assert.All(
-            new[] { equal, ordered, concurrent, superseded, bothKept, sameObject }, n => Assert.True(n > Rounds / 50));
-    }
+        });
 
     [Fact]
-    public void Copies_of_one_version_that_differ_in_its_time_or_its_value_merge_the_same_in_every_order()
-    {
-        var random = new Prng(43);
-        var (gone, later) = (0, 0);
-        for (var round = 0; round < Rounds; round++)
+    public void Copies_of_one_version_that_differ_in_expiry_or_value_merge_the_same_in_every_order() => Property
+        .ForAll(Gen.Select(ExpiringCopies, ExpiringCopies, ExpiringCopies, static (x, y, z) => (X: x, Y: y, Z: z)))
+        .Covering("the merge discards the value", 2, static t => t.X.Merge(t.Y).IsDeleted && !t.X.IsDeleted)
+        .Covering("the merge postpones the expiry", 2, static t =>
+            t.X.Merge(t.Y).NextExpiry is var expiry && expiry > t.X.NextExpiry && expiry != long.MaxValue)
+        .Check(static triple =>
         {
-            Record[] copies = [Copy(), Copy(), Copy()];
-            var (x, y, z) = (copies[0], copies[1], copies[2]);
+            var (x, y, z) = triple;
             var merged = x.Merge(y);
             Assert.Equal(merged, y.Merge(x));
             Assert.Equal(merged.Merge(z), x.Merge(y.Merge(z)));
@@ -72,41 +89,7 @@ public class RecordProperties(ITestOutputHelper output)
             if (x.HasSameVersions(y)) Assert.Equal(VersionsHash.Of(x), VersionsHash.Of(y));
             else Assert.NotEqual(VersionsHash.Of(x), VersionsHash.Of(y));
             Assert.Equal(x.HasSameVersions(y), RecordCodec.DigestOf(x) == RecordCodec.DigestOf(y));
-            if (merged.IsDeleted && !x.IsDeleted) gone++;
-            if (merged.NextExpiry > x.NextExpiry && merged.NextExpiry != long.MaxValue) later++;
-        }
-
-        Assert.True(gone > Rounds / 50 && later > Rounds / 50, $"{gone} gone, {later} later");
-
-        Record Copy()
-        {
-            var dot = new Dot(Replicas[0], 1);
-            var sibling = new Sibling(dot, 1, random.Chance(0.3) ? null : new Value { Body = "v"u8.ToArray() })
-            {
-                ExpiresAt = 1 + random.Below(3),
-            };
-            Assert.True(Record.TryCreate(VersionVector.Of(DotRange.Of(dot)), [sibling], out var record));
-            return record;
-        }
-    }
-
-    // The value follows from the dot, as it does when no dot is issued twice.
-    private static Record Generate(Prng random)
-    {
-        var clock = VersionVector.Of([.. Any.Many(random, 4, Range)]);
-        var siblings = new List<Sibling>();
-        foreach (var range in clock.Ranges)
-            for (var counter = range.First; counter <= range.Last; counter++)
-                if (random.Chance(0.3)) siblings.Add(new Sibling(new Dot(range.Replica, counter), (long)counter, null));
-        Assert.True(Record.TryCreate(clock, [.. siblings], out var record));
-        return record;
-    }
-
-    private static DotRange Range(Prng random)
-    {
-        var first = 1 + (ulong)random.Below(6);
-        return new DotRange(Replicas[random.Below(3)], first, first + (ulong)random.Below(3));
-    }
+        });
 
     private static Record Copy(Record record)
     {
