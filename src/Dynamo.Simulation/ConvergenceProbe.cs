@@ -18,7 +18,7 @@ internal sealed class ConvergenceProbe(Simulator simulator, RandomWorkload workl
     public int Tombstones() => keys.Count(key => Merged(key) is { IsDeleted: true });
 
     /// <summary>Reads every plain key as a client, so that checkers can compare it with the owners' records.</summary>
-    public void ReadOnce()
+    public void RunFinalReads()
     {
         SimulatedNode[] members = [.. simulator.Members];
         IReadOnlyList<Key> plain = [.. keys.Where(static key => !key.IsData)];

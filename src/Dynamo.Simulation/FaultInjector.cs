@@ -5,33 +5,32 @@ namespace Dynamo.Simulation;
 /// <summary>Injects the faults that the environment specifies, until <see cref="HealAll"/> is called.</summary>
 internal sealed class FaultInjector
 {
-    private const long Second = 1_000_000;
     private readonly Simulator _simulator;
     private readonly Prng _random;
-    private readonly MembershipOperator _administrators;
+    private readonly MembershipOperator _operator;
     private bool _stopped;
 
     public FaultInjector(Simulator simulator)
     {
         _simulator = simulator;
         _random = new Prng(simulator.Environment.Seed ^ 0xFA117);
-        _administrators = new MembershipOperator(simulator);
+        _operator = new MembershipOperator(simulator);
     }
 
     /// <summary>Schedules each kind of fault to recur at its own interval.</summary>
     public void Start()
     {
-        foreach (var (kind, every) in _simulator.Environment.Faults) ScheduleNext(kind, (long)every.TotalMicroseconds);
+        foreach (var (kind, meanInterval) in _simulator.Environment.Faults) ScheduleNext(kind, (long)meanInterval.TotalMicroseconds);
     }
 
     /// <summary>Whether every membership change that was started has completed.</summary>
-    public bool MembershipChangesDone => _administrators.AreDone;
+    public bool MembershipChangesDone => _operator.IsIdle;
 
     /// <summary>Ends all faults: heals the network and disks, and starts all nodes. Clocks keep their skew.</summary>
     public void HealAll()
     {
         _stopped = true;
-        Tell("", "everything heals");
+        WriteTrace("", "all faults heal");
         _simulator.Network.Heal();
         _simulator.Healed = true;
         foreach (var node in _simulator.Nodes)
@@ -58,15 +57,12 @@ internal sealed class FaultInjector
         }
     }
 
-    private void ScheduleNext(FaultKind kind, long every) => _simulator.After(Jitter(every), () =>
+    private void ScheduleNext(FaultKind kind, long meanInterval) => _simulator.After(_random.Jitter(meanInterval), () =>
     {
         if (_stopped) return;
         Inject(kind);
-        ScheduleNext(kind, every);
+        ScheduleNext(kind, meanInterval);
     });
-
-    // Returns a random time between 0.5 and 1.5 times the duration.
-    private long Jitter(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
 
     private void Inject(FaultKind kind)
     {
@@ -79,58 +75,58 @@ internal sealed class FaultInjector
                 CutOneWay();
                 break;
             case FaultKind.Crash:
-                Crash(AnyNode(), torn: false, wipe: false);
+                Crash(RandomNode(), torn: false, wipe: false);
                 break;
             case FaultKind.Stop:
-                var stopping = AnyNode();
+                var stopping = RandomNode();
                 if (stopping.Machine is null || !_simulator.Stop(stopping)) break;
-                Tell(stopping.Name.Name, "shuts down cleanly");
-                _simulator.After(Jitter(Second), () => _simulator.Start(stopping));
+                WriteTrace(stopping.Name.Name, "shuts down cleanly");
+                _simulator.After(_random.Jitter(Second), () => _simulator.Start(stopping));
                 break;
             case FaultKind.TornCrash:
-                Crash(AnyNode(), torn: true, wipe: false);
+                Crash(RandomNode(), torn: true, wipe: false);
                 break;
             case FaultKind.Wipe:
-                Crash(AnyNode(), torn: false, wipe: true);
+                Crash(RandomNode(), torn: false, wipe: true);
                 break;
             case FaultKind.Restore:
                 // One node keeps its disk, or no node would remember what was reaped (docs/design/backups.md).
-                if (AnyNode() is { Index: > 0 } lost) Restore(lost);
+                if (RandomNode() is { Index: > 0 } lost) Restore(lost);
                 break;
             case FaultKind.PowerLoss:
-                Tell("", "the power fails everywhere");
+                WriteTrace("", "all nodes lose power");
                 foreach (var node in _simulator.Nodes) Crash(node, torn: false, wipe: false);
                 break;
             case FaultKind.BitFlip:
-                var flipped = AnyNode();
-                Tell(flipped.Name.Name, "a bit flips on its disk");
+                var flipped = RandomNode();
+                WriteTrace(flipped.Name.Name, "a bit flips on its disk");
                 _simulator.FlipBit(flipped);
                 break;
             case FaultKind.FailingDisk:
-                var failing = AnyNode();
-                failing.DiskFailsUntil = _simulator.Now + Jitter(2 * Second);
-                Tell(failing.Name.Name, "its disk fails half of the time");
+                var failing = RandomNode();
+                failing.DiskFailsUntil = _simulator.Now + _random.Jitter(2 * Second);
+                WriteTrace(failing.Name.Name, "its disk fails half of the time");
                 break;
             case FaultKind.LyingDisk:
-                StartFalseSyncs(AnyNode());
+                StartFalseSyncs(RandomNode());
                 break;
             case FaultKind.ClockJump:
-                var jumping = AnyNode();
-                var by = _random.Below(1 << _random.Below(31));
-                jumping.Clock.Jump(by);
-                Tell(jumping.Name.Name, $"its clock jumps by {by / 1e6:F3} s");
+                var jumping = RandomNode();
+                var jump = _random.Below(1 << _random.Below(31));
+                jumping.Clock.Jump(jump);
+                WriteTrace(jumping.Name.Name, $"its clock jumps by {jump / 1e6:F3} s");
                 if (jumping.PausedUntil <= _simulator.Now) _simulator.Wake(jumping);
                 break;
             case FaultKind.Pause:
-                var paused = AnyNode();
+                var paused = RandomNode();
                 paused.PausedUntil = _simulator.Now + RandomPause();
-                Tell(paused.Name.Name, "pauses");
+                WriteTrace(paused.Name.Name, "pauses");
                 break;
             case FaultKind.ReplaceLiving:
-                if (_administrators.ChooseRunningMember() is { } living) Isolate(living, () => _administrators.ReplaceRunningMember(living));
+                if (_operator.ChooseRunningMember() is { } running) Isolate(running, () => _operator.ReplaceRunningMember(running));
                 break;
             default:
-                _administrators.Change(kind);
+                _operator.Change(kind);
                 break;
         }
     }
@@ -139,18 +135,18 @@ internal sealed class FaultInjector
     private long RandomPause()
     {
         var longest = (long)_simulator.Environment.LongestPause.TotalMicroseconds;
-        return longest == 0 ? Jitter(3 * Second) : (long)(Second / 2 * Math.Pow(2.0 * longest / Second, _random.Below(1_000) / 1_000.0));
+        return longest == 0 ? _random.Jitter(3 * Second) : (long)(Second / 2 * Math.Pow(2.0 * longest / Second, _random.Below(1_000) / 1_000.0));
     }
 
-    private void Isolate(SimulatedNode node, Action then)
+    private void Isolate(SimulatedNode node, Action afterwards)
     {
         var connections = new List<(int From, int To)>();
         for (var other = 0; other < _simulator.Nodes.Count; other++)
             if (other != node.Index) connections.AddRange([(other, node.Index), (node.Index, other)]);
-        CutFor(connections, Jitter(4 * Second), () => $"{node.Name} is isolated", then);
+        CutFor(connections, _random.Jitter(4 * Second), () => $"{node.Name} is isolated", afterwards);
     }
 
-    private SimulatedNode AnyNode() => _simulator.Nodes[_random.Below(_simulator.Nodes.Count)];
+    private SimulatedNode RandomNode() => _simulator.Nodes[_random.Below(_simulator.Nodes.Count)];
 
     private void Partition()
     {
@@ -161,8 +157,8 @@ internal sealed class FaultInjector
         for (var from = 0; from < count; from++)
             for (var to = 0; to < count; to++)
                 if (side[from] != side[to]) connections.Add((from, to));
-        CutFor(connections, Jitter(4 * Second), () =>
-            $"the network splits: {{{Names(side, true)}}} and {{{Names(side, false)}}}");
+        CutFor(connections, _random.Jitter(4 * Second), () =>
+            $"the network splits: {{{NamesOfSide(side, true)}}} and {{{NamesOfSide(side, false)}}}");
     }
 
     private void CutOneWay()
@@ -176,37 +172,37 @@ internal sealed class FaultInjector
             var cutsInbound = _random.Chance(0.5);
             for (var other = 0; other < count; other++)
                 if (other != node) connections.Add(cutsInbound ? (other, node) : (node, other));
-            CutFor(connections, Jitter(4 * Second), () => $"{_simulator.Nodes[node].Name} cannot {(cutsInbound ? "receive" : "send")}");
+            CutFor(connections, _random.Jitter(4 * Second), () => $"{_simulator.Nodes[node].Name} cannot {(cutsInbound ? "receive" : "send")}");
             return;
         }
 
         for (var from = 0; from < count; from++)
             for (var to = 0; to < count; to++)
                 if (from != to && _random.Chance(0.2)) connections.Add((from, to));
-        CutFor(connections, Jitter(4 * Second), () => $"{connections.Count} connections fail in one direction");
+        CutFor(connections, _random.Jitter(4 * Second), () => $"{connections.Count} connections fail in one direction");
     }
 
-    private void CutFor(List<(int From, int To)> connections, long duration, Func<string> what, Action? then = null)
+    private void CutFor(List<(int From, int To)> connections, long duration, Func<string> describe, Action? afterwards = null)
     {
-        if (_simulator.Trace.Tells) Tell("", what());
+        if (_simulator.Trace.Tells) WriteTrace("", describe());
         foreach (var (from, to) in connections) _simulator.Network.Cut(from, to);
         _simulator.After(duration, () =>
         {
             if (_stopped) return;
             foreach (var (from, to) in connections) _simulator.Network.Reconnect(from, to);
-            if (_simulator.Trace.Tells) Tell("", $"over: {what()}");
-            then?.Invoke();
+            if (_simulator.Trace.Tells) WriteTrace("", $"healed: {describe()}");
+            afterwards?.Invoke();
         });
     }
 
     private void Crash(SimulatedNode node, bool torn, bool wipe)
     {
         if (node.Machine is null) return;
-        Tell(node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
+        WriteTrace(node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
         _simulator.Kill(node, torn, wipe);
         // The clock may be adjusted, even backwards, while the process is down.
         if ((_simulator.Environment.Troubles & Trouble.Clock) != 0) node.Clock.Jump(_random.Below(2_000_000) - 1_000_000);
-        _simulator.After(_random.Chance(0.5) ? Jitter(Second / 2) : Jitter(5 * Second), () => _simulator.Start(node));
+        _simulator.After(_random.Chance(0.5) ? _random.Jitter(Second / 2) : _random.Jitter(5 * Second), () => _simulator.Start(node));
     }
 
     private void Restore(SimulatedNode node)
@@ -214,12 +210,12 @@ internal sealed class FaultInjector
         if (node.Machine?.View is not { } view) return;
         if (node.Backup is not { } backup || _random.Chance(0.5))
         {
-            Tell(node.Name.Name, "is backed up");
+            WriteTrace(node.Name.Name, "is backed up");
             node.Backup = node.Disk.Copy(_simulator.Environment.Partitions, BackupMark.Of(view, node.Machine.Founding, default));
             return;
         }
 
-        Tell(node.Name.Name, "is to be restored from its backup");
+        WriteTrace(node.Name.Name, "will be restored from its backup");
         Crash(node, torn: false, wipe: true);
         node.Restoring = backup;
     }
@@ -227,8 +223,8 @@ internal sealed class FaultInjector
     private void StartFalseSyncs(SimulatedNode node)
     {
         node.Disk.FakesSyncs = true;
-        Tell(node.Name.Name, "its disk starts to report false syncs");
-        _simulator.After(Jitter(3 * Second), () =>
+        WriteTrace(node.Name.Name, "its disk starts to report false syncs");
+        _simulator.After(_random.Jitter(3 * Second), () =>
         {
             if (!node.Disk.FakesSyncs) return;
             node.Disk.FakesSyncs = false;
@@ -236,12 +232,12 @@ internal sealed class FaultInjector
         });
     }
 
-    private string Names(bool[] side, bool which) =>
-        string.Join(", ", _simulator.Nodes.Where(node => node.Index < side.Length && side[node.Index] == which).Select(static node => node.Name));
+    private string NamesOfSide(bool[] side, bool isFirstSide) =>
+        string.Join(", ", _simulator.Nodes.Where(node => node.Index < side.Length && side[node.Index] == isFirstSide).Select(static node => node.Name));
 
-    private void Tell(string who, string what)
+    private void WriteTrace(string source, string text)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, who, what);
+        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, source, text);
     }
 }
 

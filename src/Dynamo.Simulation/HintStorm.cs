@@ -15,8 +15,6 @@ namespace Dynamo.Simulation;
 /// </remarks>
 internal sealed class HintStorm
 {
-    private const long Second = 1_000_000;
-
     /// <summary>The default number of writes made while the node is down.</summary>
     public const int Hints = 20_000;
 
@@ -63,14 +61,14 @@ internal sealed class HintStorm
             foreach (var line in environment.Describe()) output.WriteLine(line);
         var trace = new Trace(output);
         var storm = new HintStorm(environment, mutant, trace);
-        var notLive = storm.RunPhases();
+        var livenessViolation = storm.RunPhases();
         var history = storm.History;
         storm._simulator.RecordEnd(storm._keys.Concat(storm._written));
         return new SimulationReport
         {
             Environment = environment,
-            NotLive = notLive,
-            Verdict = notLive is null ? Checker.CheckAll(history) : new Verdict(),
+            NotLive = livenessViolation,
+            Verdict = livenessViolation is null ? Checker.CheckAll(history) : new Verdict(),
             Storm = storm._measure,
             Acknowledged = history.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = history.SiblingsSeen,
@@ -88,7 +86,7 @@ internal sealed class HintStorm
     {
         _simulator.StartAll();
         _simulator.Run(5 * Second);
-        Resume(null);
+        StartLoad(null);
         _simulator.Run(3 * Second);
         _window = _measure.Calm;
         _simulator.Run(10 * Second);
@@ -98,18 +96,18 @@ internal sealed class HintStorm
         for (var i = 0; i < HintWriters; i++) WriteHinted();
         if (!_simulator.Run(3_600 * Second, () => _inFlight == 0)) return "The writes that leave hints never ended.";
         _simulator.Run(2 * Second);
-        return Storm();
+        return MeasureStorm();
     }
 
-    private string? Storm()
+    private string? MeasureStorm()
     {
         var waiting = _simulator.HintsLeft;
         var (hintsBefore, returned) = (History.Hints.Count, _simulator.Now);
-        Tell($"comes back to {waiting} hints");
+        WriteTrace($"restarts with {waiting} hints pending");
         _simulator.Start(Target);
         // A node that has not yet heard from any peer rejects requests, regardless of hints.
-        if (!_simulator.Run(60 * Second, () => _simulator.EveryoneSeesEveryone)) return "The restarted node was not detected as reachable.";
-        Resume(_measure.Storm);
+        if (!_simulator.Run(60 * Second, () => _simulator.AllMembersReachable)) return "The restarted node was not detected as reachable.";
+        StartLoad(_measure.Storm);
         for (var passed = 0L; _simulator.HintsLeft > 0 && passed < 600 * Second; passed += Second / 100)
             _simulator.Run(Second / 100);
         _measure.Took = TimeSpan.FromMicroseconds(_simulator.Now - returned);
@@ -124,7 +122,7 @@ internal sealed class HintStorm
 
     private bool CannotReachTarget(SimulatedNode node) => node == Target || node.Machine!.View?.IsReachable(Target.Name) == false;
 
-    private void Resume(LatencyWindow? window)
+    private void StartLoad(LatencyWindow? window)
     {
         _window = window;
         _isLoadRunning = true;
@@ -204,8 +202,8 @@ internal sealed class HintStorm
         });
     }
 
-    private void Tell(string what)
+    private void WriteTrace(string text)
     {
-        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, what);
+        if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, Target.Name.Name, text);
     }
 }

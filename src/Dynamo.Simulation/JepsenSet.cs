@@ -14,8 +14,6 @@ namespace Dynamo.Simulation;
 /// </remarks>
 internal sealed class JepsenSet
 {
-    private const long Second = 1_000_000;
-
     // As in Jepsen, clients contend for the key constantly.
     private const long LongestPause = Second / 200;
     private readonly Simulator _simulator;
@@ -45,8 +43,8 @@ internal sealed class JepsenSet
         var trace = new Trace(output);
         var verdict = new Verdict();
         var siblings = new JepsenSet(environment, mutant, trace, "united");
-        string? notLive = null;
-        var lost = siblings.RunVariant(ref notLive);
+        string? livenessViolation = null;
+        var lost = siblings.RunVariant(ref livenessViolation);
         if (lost.Count > 0)
         {
             verdict.Lost = lost.Count;
@@ -54,11 +52,11 @@ internal sealed class JepsenSet
         }
 
         var latest = new JepsenSet(environment, mutant, trace, RandomWorkload.LastWriteWinsBucket);
-        var overwritten = latest.RunVariant(ref notLive);
+        var overwritten = latest.RunVariant(ref livenessViolation);
         return new SimulationReport
         {
             Environment = environment,
-            NotLive = notLive,
+            NotLive = livenessViolation,
             Verdict = verdict,
             Acknowledged = siblings._acknowledged.Count,
             LostToLastWriteWins = overwritten.Count,
@@ -72,7 +70,7 @@ internal sealed class JepsenSet
     }
 
     // Runs one variant and returns the acknowledged adds that are missing from the final set.
-    private SortedSet<int> RunVariant(ref string? notLive)
+    private SortedSet<int> RunVariant(ref string? livenessViolation)
     {
         _simulator.StartAll();
         _simulator.SetProperties(
@@ -81,28 +79,28 @@ internal sealed class JepsenSet
         foreach (var node in _simulator.Nodes) Add(node);
         var quarter = _simulator.Environment.Operations / 4;
         var live = _simulator.Run(3_600 * Second, () => _begun >= quarter);
-        Cut(join: false);
+        SetPartitioned(true);
         live &= _simulator.Run(3_600 * Second, () => _begun >= 2 * quarter);
-        Cut(join: true);
+        SetPartitioned(false);
         live &= _simulator.Run(3_600 * Second, () => _begun >= _simulator.Environment.Operations && _inFlight == 0);
         _simulator.Run(60 * Second);
         SortedSet<int>? last = null;
         var node1 = _simulator.Nodes[0];
         _simulator.Request(node1, new GetRequest(_key, new GetOptions { R = QuorumSize.All }), outcome => last = Union(outcome));
         _simulator.Run(20 * Second, () => last is not null);
-        if (!live || last is null) notLive = "Clients are still waiting for a response.";
+        if (!live || last is null) livenessViolation = "Clients are still waiting for a response.";
         return [.. _acknowledged.Where(number => last?.Contains(number) != true)];
     }
 
-    private void Cut(bool join)
+    private void SetPartitioned(bool isPartitioned)
     {
         for (var from = 0; from < 5; from++)
         {
             for (var to = 0; to < 5; to++)
             {
-                if (from < 2 == to < 2) continue;
-                if (join) _simulator.Network.Reconnect(from, to);
-                else _simulator.Network.Cut(from, to);
+                if ((from < 2) == (to < 2)) continue;
+                if (isPartitioned) _simulator.Network.Cut(from, to);
+                else _simulator.Network.Reconnect(from, to);
             }
         }
     }

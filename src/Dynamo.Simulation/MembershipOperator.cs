@@ -9,7 +9,6 @@ namespace Dynamo.Simulation;
 /// </remarks>
 internal sealed class MembershipOperator(Simulator simulator)
 {
-    private const long Second = 1_000_000;
     private const int MinMembers = 4;
     private const int MinServing = 2;
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0xAD319);
@@ -17,7 +16,7 @@ internal sealed class MembershipOperator(Simulator simulator)
     private int _pending;
 
     /// <summary>Whether every pending leave, removal and replacement has completed.</summary>
-    public bool AreDone => _pending == 0;
+    public bool IsIdle => _pending == 0;
 
     /// <summary>Requests a membership change of the given kind, which may be skipped or rejected.</summary>
     public void Change(FaultKind kind)
@@ -26,26 +25,26 @@ internal sealed class MembershipOperator(Simulator simulator)
         {
             case FaultKind.Join when AddNode() is { } joiner:
                 var member = new RingMember(joiner.Name, 1 + _random.Below(3));
-                Commit(AnyMember(), origin => new MembershipChange.Join(member, origin), force: false);
+                Commit(RandomMember(), origin => new MembershipChange.Join(member, origin), force: false);
                 break;
             case FaultKind.Leave when ChooseVictim() is { } leaving:
-                if (!Commit(AnyMember(), origin => new MembershipChange.Leave(leaving.Name, origin), force: false)) break;
+                if (!Commit(RandomMember(), origin => new MembershipChange.Leave(leaving.Name, origin), force: false)) break;
                 _departing.Add(leaving.Name);
                 _pending++;
                 WaitUntilLeft(leaving, origin => new MembershipChange.Leave(leaving.Name, origin));
                 break;
             case FaultKind.Remove when ChooseVictim() is { } dead:
-                Bury(dead);
+                FailPermanently(dead);
                 RetryRemoval(dead, null);
                 break;
             case FaultKind.Replace when ChooseVictim() is { } dead && AddNode() is { } successor:
-                Bury(dead);
+                FailPermanently(dead);
                 RetryRemoval(dead, successor);
                 break;
-            case FaultKind.Weigh when StableMembers() is { Count: > 0 } known:
-                var node = known[_random.Below(known.Count)];
+            case FaultKind.Weigh when StableMembers() is { Count: > 0 } stable:
+                var node = stable[_random.Below(stable.Count)];
                 var weight = 1 + _random.Below(4);
-                Commit(AnyMember(), origin => new MembershipChange.Weigh(node, weight, origin), force: false);
+                Commit(RandomMember(), origin => new MembershipChange.Weigh(node, weight, origin), force: false);
                 break;
         }
     }
@@ -68,7 +67,7 @@ internal sealed class MembershipOperator(Simulator simulator)
 
         void TryReplace()
         {
-            if (AnyMember() is { } at && at != old && Reaches(at, old) && Commit(at, Change, force: false)) WaitUntilLeft(old, Change);
+            if (RandomMember() is { } at && at != old && CanReach(at, old) && Commit(at, Change, force: false)) WaitUntilLeft(old, Change);
             else simulator.After(Second / 20, TryReplace);
         }
 
@@ -81,28 +80,28 @@ internal sealed class MembershipOperator(Simulator simulator)
     // The nodes that every running process considers members, and that are not scheduled to depart.
     private List<NodeId> StableMembers()
     {
-        IEnumerable<NodeId>? known = null;
+        IEnumerable<NodeId>? stable = null;
         foreach (var node in simulator.Members)
         {
             if (node.Machine is not { } machine) continue;
-            var members = machine.Membership.History.Fold().Current.Ring.Members.Select(static member => member.Node);
-            known = known is null ? members : known.Intersect(members);
+            var ownView = machine.Membership.History.Fold().Current.Ring.Members.Select(static member => member.Node);
+            stable = stable is null ? ownView : stable.Intersect(ownView);
         }
 
-        return [.. (known ?? []).Where(node => !_departing.Contains(node))];
+        return [.. (stable ?? []).Where(node => !_departing.Contains(node))];
     }
 
     private SimulatedNode? ChooseVictim()
     {
-        var known = StableMembers();
-        if (known.Count <= MinMembers) return null;
-        var victim = simulator.NodeOf(known[_random.Below(known.Count)]);
+        var stable = StableMembers();
+        if (stable.Count <= MinMembers) return null;
+        var victim = simulator.NodeOf(stable[_random.Below(stable.Count)]);
         // Keep some nodes serving: joining nodes wait for them, so otherwise no node could accept requests.
         var serving = simulator.Serving.Count(node => node != victim && !_departing.Contains(node.Name));
         return serving < MinServing ? null : victim;
     }
 
-    private SimulatedNode? AnyMember()
+    private SimulatedNode? RandomMember()
     {
         var candidates = simulator.ClientTargets;
         return candidates.Count == 0 ? null : candidates[_random.Below(candidates.Count)];
@@ -124,7 +123,7 @@ internal sealed class MembershipOperator(Simulator simulator)
         }
     }
 
-    private void Bury(SimulatedNode dead)
+    private void FailPermanently(SimulatedNode dead)
     {
         if (simulator.Trace.Tells) simulator.Trace.WriteLine(simulator.Now, dead.Name.Name, "fails permanently and loses its disk");
         _departing.Add(dead.Name);
@@ -133,9 +132,9 @@ internal sealed class MembershipOperator(Simulator simulator)
     }
 
     // After a delay, requests the removal through random nodes until it takes effect.
-    private void RetryRemoval(SimulatedNode dead, SimulatedNode? successor) => simulator.After(Jitter(3 * Second), () =>
+    private void RetryRemoval(SimulatedNode dead, SimulatedNode? successor) => simulator.After(_random.Jitter(3 * Second), () =>
     {
-        var at = AnyMember();
+        var at = RandomMember();
         if (at is not null && IsMember(at, dead.Name))
             Commit(
                 at,
@@ -149,13 +148,13 @@ internal sealed class MembershipOperator(Simulator simulator)
         else RetryRemoval(dead, successor);
     });
 
-    private void WaitUntilLeft(SimulatedNode leaving, Func<ChangeOrigin, MembershipChange> change) => simulator.After(Jitter(Second), () =>
+    private void WaitUntilLeft(SimulatedNode leaving, Func<ChangeOrigin, MembershipChange> change) => simulator.After(_random.Jitter(Second), () =>
     {
         if (!simulator.Members.Any(node => node.Machine?.Membership.HasDeparted(leaving.Name) == true))
         {
             // The commit may have been lost with the only node that knew of it.
             List<SimulatedNode> up = [.. simulator.ClientTargets.Where(static node => node.Machine is not null)];
-            if (up.Count > 0 && up.TrueForAll(node => IsMember(node, leaving.Name)) && AnyMember() is { } at && Reaches(at, leaving))
+            if (up.Count > 0 && up.TrueForAll(node => IsMember(node, leaving.Name)) && RandomMember() is { } at && CanReach(at, leaving))
                 Commit(at, change, force: false);
             WaitUntilLeft(leaving, change);
             return;
@@ -171,8 +170,6 @@ internal sealed class MembershipOperator(Simulator simulator)
         at.Machine?.Membership.History.Fold().Current.Ring.IndexOf(node) >= 0;
 
     // A member is treated as dead if the node that commits its replacement cannot reach it.
-    private static bool Reaches(SimulatedNode at, SimulatedNode other) =>
+    private static bool CanReach(SimulatedNode at, SimulatedNode other) =>
         at.Machine?.View is { } view && view.Ring.IndexOf(other.Name) is >= 0 and var index && view.IsReachable(index);
-
-    private long Jitter(long duration) => (duration / 2) + (long)(_random.Next() % (ulong)duration);
 }

@@ -10,7 +10,6 @@ namespace Dynamo.Simulation;
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.7 and 5.</remarks>
 internal sealed class Rebuild
 {
-    private const long Second = 1_000_000;
     private readonly Simulator _simulator;
     private readonly List<Key> _keys;
     private int _acknowledged;
@@ -25,28 +24,28 @@ internal sealed class Rebuild
     {
         var clock = Stopwatch.StartNew();
         var settings = generated.Settings with { SyncKeysPerSecond = NodeSettings.Standard.SyncKeysPerSecond };
-        var byReading = generated.Profile.Name == FaultProfile.ReadRepair;
+        var isReadRepair = generated.Profile.Name == FaultProfile.ReadRepair;
         var environment = generated with
         {
             Nodes = 5, Keys = generated.Operations, Partitions = 64, Troubles = Trouble.Wipe, Faults = [],
-            Settings = byReading ? settings with { SyncEvery = TimeSpan.Zero } : settings,
+            Settings = isReadRepair ? settings with { SyncEvery = TimeSpan.Zero } : settings,
         };
         if (output is not null)
             foreach (var line in environment.Describe()) output.WriteLine(line);
         var trace = new Trace(output);
         var run = new Rebuild(environment, mutant, trace);
         var verdict = new Verdict();
-        var missing = run.RunPhases(out var notLive);
+        var missing = run.RunPhases(out var livenessViolation);
         if (missing > 0)
         {
             verdict.Diverged = missing;
-            verdict.Add(new ReplicasConverge(), $"{missing} records have not come back to the node that lost its disk.");
+            verdict.Add(new ReplicasConverge(), $"{missing} records were not restored on the node that lost its disk.");
         }
 
         return new SimulationReport
         {
             Environment = environment,
-            NotLive = notLive,
+            NotLive = livenessViolation,
             Verdict = verdict,
             Acknowledged = run._acknowledged,
             VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
@@ -57,23 +56,23 @@ internal sealed class Rebuild
     }
 
     // Returns the number of records that the wiped node is still missing at the end.
-    private int RunPhases(out string? notLive)
+    private int RunPhases(out string? livenessViolation)
     {
         _simulator.StartAll();
         _simulator.Run(5 * Second);
         foreach (var key in _keys) _simulator.After(1 + (key.GetHashCode() & 0xFFFFF), () => Put(key));
-        notLive = _simulator.Run(600 * Second, () => _acknowledged == _keys.Count) ? null : "Not every put was acknowledged.";
+        livenessViolation = _simulator.Run(600 * Second, () => _acknowledged == _keys.Count) ? null : "Not every put was acknowledged.";
         // Wait for the third replica of each put, and for any hints.
         _simulator.Run(30 * Second);
         var victim = _simulator.Nodes[2];
-        var held = Held(victim);
+        var held = RecordsOf(victim);
         _simulator.Kill(victim, wipe: true);
         // Mark the store as filled: a node that knows it started empty runs anti-entropy regardless of the settings.
         if (_simulator.Environment.Profile.Name == FaultProfile.ReadRepair) victim.Disk.Initialize([Membership.Filled]);
         _simulator.After(3 * Second, () => _simulator.Start(victim));
         if (_simulator.Environment.Profile.Name == FaultProfile.ReadRepair) ReadAll();
-        else _simulator.Run(600 * Second, () => victim.Machine is not null && _simulator.Events % 1000 == 0 && Missing(victim, held) == 0);
-        return Missing(victim, held);
+        else _simulator.Run(600 * Second, () => victim.Machine is not null && _simulator.Events % 1000 == 0 && CountMissing(victim, held) == 0);
+        return CountMissing(victim, held);
     }
 
     private void ReadAll()
@@ -97,7 +96,7 @@ internal sealed class Rebuild
         });
     }
 
-    private List<(PartitionId Partition, Key Key, Record Record)> Held(SimulatedNode node)
+    private List<(PartitionId Partition, Key Key, Record Record)> RecordsOf(SimulatedNode node)
     {
         var held = new List<(PartitionId, Key, Record)>();
         foreach (var key in _keys)
@@ -109,6 +108,6 @@ internal sealed class Rebuild
         return held;
     }
 
-    private static int Missing(SimulatedNode node, List<(PartitionId Partition, Key Key, Record Record)> held) =>
+    private static int CountMissing(SimulatedNode node, List<(PartitionId Partition, Key Key, Record Record)> held) =>
         held.Count(row => node.Disk.Durable.Record(row.Partition, row.Key)?.Record.HasSameVersions(row.Record) != true);
 }

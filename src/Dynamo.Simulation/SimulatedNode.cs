@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Runtime.CompilerServices;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -75,8 +73,6 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
 /// <param name="drift">Microseconds it gains per second of true time; negative when it loses.</param>
 internal sealed class SimulatedClock(long offset, int drift)
 {
-    // The wall-clock time at virtual time 0, so that timestamps are realistic.
-    private const long Epoch = 1_700_000_000_000_000;
     private long _offset = offset;
     private int _driftPpm = drift;
 
@@ -97,31 +93,4 @@ internal sealed class SimulatedClock(long offset, int drift)
 
     /// <summary>Removes the skew and drift. Call it only while the process is down.</summary>
     public void Synchronize() => (_offset, _driftPpm) = (0, 0);
-}
-
-/// <summary>Caches bootstrap configurations and their rings, since thousands of seeds share a few of them.</summary>
-internal static class Cluster
-{
-    private const int TargetN = 3;
-    private static readonly Dictionary<(int Nodes, int Partitions, string Prefix), Founding> Foundings = [];
-    private static readonly ConditionalWeakTable<Founding, Ring> Rings = [];
-
-    /// <summary>Returns the bootstrap configuration for nodes n1, n2, …, or with another name prefix.</summary>
-    public static Founding Founding(int nodes, int partitions, string prefix = "n")
-    {
-        lock (Foundings)
-        {
-            if (Foundings.TryGetValue((nodes, partitions, prefix), out var known)) return known;
-            // Pad the numbers so that names sort in numeric order.
-            var width = nodes < 10 ? "0" : nodes < 100 ? "00" : "000";
-            var members = Enumerable.Range(1, nodes).Select(i => new RingMember(new NodeId(prefix + i.ToString(width, CultureInfo.InvariantCulture))));
-            if (!Core.Founding.TryCreate("simulated", partitions, TargetN, members, out var founding, out var error))
-                throw new ArgumentException(error);
-            Foundings.Add((nodes, partitions, prefix), founding);
-            return founding;
-        }
-    }
-
-    /// <summary>Returns the initial ring of a bootstrap configuration.</summary>
-    public static Ring RingOf(Founding founding) => Rings.GetValue(founding, static f => f.ToRing());
 }

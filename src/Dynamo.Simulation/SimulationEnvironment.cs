@@ -98,7 +98,7 @@ public sealed record SimulationEnvironment
     public int Slowness { get; init; } = 1;
 
     /// <summary>The recurring faults, each with its mean interval.</summary>
-    public ImmutableArray<(FaultKind Kind, TimeSpan Every)> Faults { get; init; } = [];
+    public ImmutableArray<(FaultKind Kind, TimeSpan AddFault)> Faults { get; init; } = [];
 
     /// <summary>
     /// The maximum pause of a node, which clients then avoid; zero for pauses of a few seconds that clients wait out.
@@ -144,8 +144,8 @@ public sealed record SimulationEnvironment
         if (ops <= 1000 && new Prng(seed ^ 0xC0DF).Chance(0.15)) keys += 40;
         var clients = ops <= 1000 ? 3 + random.Below(6) : Math.Clamp(count, 8, 200);
         // The constant is chosen so that no seed in the corpus gets counters.
-        var counting = new Prng(seed ^ 0xC2C3);
-        var counters = ops <= 1000 && counting.Chance(0.3) ? 1 + counting.Below(3) : 0;
+        var counterRandom = new Prng(seed ^ 0xC2C3);
+        var counters = ops <= 1000 && counterRandom.Chance(0.3) ? 1 + counterRandom.Below(3) : 0;
         var environment = new SimulationEnvironment
         {
             Seed = seed,
@@ -167,11 +167,11 @@ public sealed record SimulationEnvironment
             environment = environment with { Settings = environment.Settings with { TruncateAsPaper = true, PruneAbove = 4 } };
         if (profile.Name == FaultProfile.Expiry) environment = WithExpiry(environment, new Prng(seed ^ 0xE591));
         if (profile.Name == FaultProfile.HintStorm) return HintStorm.Of(environment, operations);
-        var whole = WithChurn(WithLateMessages(WithClocks(WithTroubles(environment, random)), new Prng(seed ^ 0x1A7E)), new Prng(seed ^ 0xC4012));
-        if (profile.Draws && (whole.Troubles & Trouble.Slow) != 0 && new Prng(seed ^ 0x57A11).Chance(0.2))
-            whole = whole with { LongestPause = MaxPause };
+        var withFaults = WithChurn(WithLateMessages(WithClocks(WithTroubles(environment, random)), new Prng(seed ^ 0x1A7E)), new Prng(seed ^ 0xC4012));
+        if (profile.Draws && (withFaults.Troubles & Trouble.Slow) != 0 && new Prng(seed ^ 0x57A11).Chance(0.2))
+            withFaults = withFaults with { LongestPause = MaxPause };
         // The constants are chosen so that the runs in the corpus stay unchanged.
-        return WithVerdicts(WithBuffer(whole, new Prng(seed ^ 0xB006)), new Prng(seed ^ 0x44F7));
+        return WithVerdicts(WithBuffer(withFaults, new Prng(seed ^ 0xB006)), new Prng(seed ^ 0x44F7));
     }
 
     // A run without faults is checked more strictly: every request must succeed, which a false verdict may prevent.
@@ -284,7 +284,7 @@ public sealed record SimulationEnvironment
         var current = plain;
         var faults = ImmutableArray.CreateBuilder<(FaultKind, TimeSpan)>();
         bool Has(Trouble trouble) => (plain.Troubles & trouble) != 0;
-        void Every(FaultKind kind, int fromMs, int toMs) => faults.Add((kind, RandomSpan(random, fromMs, toMs)));
+        void AddFault(FaultKind kind, int fromMs, int toMs) => faults.Add((kind, RandomSpan(random, fromMs, toMs)));
 
         if (Has(Trouble.Loss))
         {
@@ -297,38 +297,38 @@ public sealed record SimulationEnvironment
             };
         }
 
-        if (Has(Trouble.Partition)) Every(FaultKind.Partition, 3_000, 12_000);
-        if (Has(Trouble.Asymmetric)) Every(FaultKind.OneWayCut, 3_000, 12_000);
+        if (Has(Trouble.Partition)) AddFault(FaultKind.Partition, 3_000, 12_000);
+        if (Has(Trouble.Asymmetric)) AddFault(FaultKind.OneWayCut, 3_000, 12_000);
         if (Has(Trouble.Crash))
         {
-            Every(FaultKind.Crash, 2_000, 12_000);
-            if (random.Chance(0.4)) Every(FaultKind.PowerLoss, 8_000, 30_000);
+            AddFault(FaultKind.Crash, 2_000, 12_000);
+            if (random.Chance(0.4)) AddFault(FaultKind.PowerLoss, 8_000, 30_000);
         }
 
         if (Has(Trouble.Disk))
         {
-            Every(FaultKind.BitFlip, 2_000, 15_000);
-            if (random.Chance(0.6)) Every(FaultKind.FailingDisk, 4_000, 15_000);
-            if (random.Chance(0.6)) Every(FaultKind.TornCrash, 4_000, 15_000);
+            AddFault(FaultKind.BitFlip, 2_000, 15_000);
+            if (random.Chance(0.6)) AddFault(FaultKind.FailingDisk, 4_000, 15_000);
+            if (random.Chance(0.6)) AddFault(FaultKind.TornCrash, 4_000, 15_000);
         }
 
-        if (Has(Trouble.DiskLies)) Every(FaultKind.LyingDisk, 2_000, 6_000);
-        if (Has(Trouble.Wipe)) Every(FaultKind.Wipe, 6_000, 20_000);
+        if (Has(Trouble.DiskLies)) AddFault(FaultKind.LyingDisk, 2_000, 6_000);
+        if (Has(Trouble.Wipe)) AddFault(FaultKind.Wipe, 6_000, 20_000);
         if (Has(Trouble.Clock))
         {
             current = current with { ClockError = RandomSpan(random, 10, 600_000), ClockDrift = random.Below(20_000) };
-            Every(FaultKind.ClockJump, 2_000, 10_000);
+            AddFault(FaultKind.ClockJump, 2_000, 10_000);
         }
 
         if (Has(Trouble.Slow))
         {
             current = current with { SlowNodes = 1 + random.Below(2), Slowness = 5 << random.Below(6) };
-            Every(FaultKind.Pause, 2_000, 10_000);
+            AddFault(FaultKind.Pause, 2_000, 10_000);
         }
 
         if (Has(Trouble.Restore))
         {
-            Every(FaultKind.Restore, 1_500, 5_000);
+            AddFault(FaultKind.Restore, 1_500, 5_000);
             // Reap quickly: tombstones must go between a backup and its restore, in the short time all nodes are up.
             current = current with
             {
@@ -457,17 +457,17 @@ public sealed record SimulationEnvironment
     public IEnumerable<string> Describe()
     {
         yield return $"seed {Seed}, profile {Profile.Name}: {Profile.Sentence}";
-        yield return $"troubles: {Troubles}";
+        yield return $"fault categories: {Troubles}";
         yield return $"{Nodes} nodes, {Partitions} partitions, {Clients} clients, {Operations} operations on {Keys} keys "
             + $"and {Counters} counters, one every {Ms(Think)} per client";
-        yield return $"network: {Ms(Latency)} + {Ms(Jitter)}, lost {Loss:P1}, doubled {Doubling:P1}, "
+        yield return $"network: {Ms(Latency)} + {Ms(Jitter)}, lost {Loss:P1}, duplicated {Doubling:P1}, "
             + $"late {Straggling:P1} by up to {Ms(LongDelay)}";
         yield return $"disks: a sync takes {Ms(SyncTime)}; slow nodes: {SlowNodes}, {Slowness} times";
         if (DataTypes > 0) yield return $"{DataTypes} sets and maps{(HasLargeSets ? ", with hundreds of elements" : "")}";
         if (RoundTrip > TimeSpan.Zero) yield return $"three data centers, round-trip time {Ms(RoundTrip)}";
         if (LongValues > 0) yield return $"values: one in eight has up to {LongValues} bytes";
         if (LongestTtl > TimeSpan.Zero)
-            yield return $"values live for up to {Ms(LongestTtl)}; clocks may differ by {Ms(Settings.MaxClockSkew)}";
+            yield return $"values have a TTL of up to {Ms(LongestTtl)}; clocks may differ by {Ms(Settings.MaxClockSkew)}";
         if (Indexed > 0) yield return $"{Indexed} keys with index fields";
         if (Staying > 0) yield return $"{Staying} write-once keys and elements";
         if (LongestPause > TimeSpan.Zero) yield return $"nodes pause for up to {Ms(LongestPause)}";
@@ -483,7 +483,7 @@ public sealed record SimulationEnvironment
             + $"hints {Settings.MaxHintsPerOwner}, window {Settings.HandoffWindow}, siblings {Settings.SiblingsMax}";
         yield return $"maintenance: anti-entropy every {Ms(Settings.SyncEvery)}, {Ms(Settings.SyncAfterReturn)} after a return, "
             + $"{Settings.SyncKeysPerSecond} keys/s; tombstones reaped every {Ms(Settings.ReapEvery)} after {Ms(Settings.ReapAfter)}, "
-            + $"fences moved every {Ms(Settings.FenceEvery)}, clocks shortened above {Settings.PruneAbove}";
+            + $"fences moved every {Ms(Settings.FenceEvery)}, vector clocks pruned above {Settings.PruneAbove}";
         foreach (var (kind, every) in Faults) yield return $"fault: {kind} every {every.TotalSeconds:F1} s";
     }
 

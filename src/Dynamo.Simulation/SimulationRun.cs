@@ -7,11 +7,6 @@ namespace Dynamo.Simulation;
 /// <summary>One simulation run: a safety phase with faults, then a liveness phase in which they heal.</summary>
 public sealed class SimulationRun
 {
-    private const long Second = 1_000_000;
-
-    // Virtual time in which a healed cluster must have delivered every hint and ended every request.
-    private const long LivenessLimit = 240 * Second;
-    private const long SafetyLimit = 3_600 * Second;
     private readonly Simulator _simulator;
     private readonly FaultInjector _faults;
     private readonly RandomWorkload _workload;
@@ -21,9 +16,9 @@ public sealed class SimulationRun
     private readonly IndexWorkload _indexes;
     private readonly Trace _trace;
 
-    private SimulationRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? story)
+    private SimulationRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
-        _trace = new Trace(story);
+        _trace = new Trace(output);
         _simulator = new Simulator(environment, mutant, _trace);
         _faults = new FaultInjector(_simulator);
         _workload = new RandomWorkload(_simulator);
@@ -43,15 +38,15 @@ public sealed class SimulationRun
     public static SimulationReport CarryOut(SimulationEnvironment environment, string? mutant = null, TextWriter? story = null)
     {
         var clock = Stopwatch.StartNew();
-        var planted = mutant is null ? null : PlantedBug.Find(mutant)?.Make(new Prng(environment.Seed ^ 0xB06))
+        var plantedBug = mutant is null ? null : PlantedBug.Find(mutant)?.Make(new Prng(environment.Seed ^ 0xB06))
             ?? throw new ArgumentException($"There is no mutant {mutant}.", nameof(mutant));
         try
         {
-            if (environment.Profile.Name == FaultProfile.JepsenSet) return JepsenSet.Run(environment, planted, story);
+            if (environment.Profile.Name == FaultProfile.JepsenSet) return JepsenSet.Run(environment, plantedBug, story);
             if (environment.Profile.Name is FaultProfile.Rebuild or FaultProfile.ReadRepair)
-                return Rebuild.Run(environment, planted, story);
-            if (environment.Profile.Name == FaultProfile.Linked) return LinkedClusters.Run(environment, planted, story);
-            if (environment.Profile.Name == FaultProfile.HintStorm) return HintStorm.Run(environment, planted, story);
+                return Rebuild.Run(environment, plantedBug, story);
+            if (environment.Profile.Name == FaultProfile.Linked) return LinkedClusters.Run(environment, plantedBug, story);
+            if (environment.Profile.Name == FaultProfile.HintStorm) return HintStorm.Run(environment, plantedBug, story);
         }
         catch (Exception fault)
         {
@@ -63,18 +58,18 @@ public sealed class SimulationRun
 
         if (story is not null)
             foreach (var line in environment.Describe()) story.WriteLine(line);
-        var run = new SimulationRun(environment, planted, story);
-        string? crash = null, notLive = null;
+        var run = new SimulationRun(environment, plantedBug, story);
+        string? crash = null, livenessViolation = null;
         try
         {
-            notLive = run.RunPhases();
+            livenessViolation = run.RunPhases();
         }
         catch (Exception fault)
         {
             crash = fault.ToString();
         }
 
-        return run.Report(crash, notLive, clock.Elapsed);
+        return run.Report(crash, livenessViolation, clock.Elapsed);
     }
 
     // Returns the liveness violation, or null if there is none.
@@ -93,43 +88,43 @@ public sealed class SimulationRun
         _data.Start();
         _writeOnce.Start();
         _indexes.Start();
-        var over = _simulator.Run(SafetyLimit, () => _workload.IsOver && _counters.IsOver && _data.IsOver && _writeOnce.IsOver && _indexes.IsOver);
+        var finished = _simulator.Run(SafetyLimit, () => _workload.IsOver && _counters.IsOver && _data.IsOver && _writeOnce.IsOver && _indexes.IsOver);
         _faults.HealAll();
-        if (!over) return "Clients are still waiting for a response after an hour.";
+        if (!finished) return "Clients are still waiting for a response after an hour.";
         // Delayed messages may still be in flight.
         _simulator.Run((10 * Second) + (long)_simulator.Environment.LongDelay.TotalMicroseconds);
         _simulator.RecordClocks();
         _faults.RepairClocks();
-        if (!RunUntil(() => _faults.MembershipChangesDone && _simulator.HasOneRing, () => _simulator.TransfersLeft))
+        if (!_simulator.Poll(() => _faults.MembershipChangesDone && _simulator.HasOneRing, () => _simulator.TransfersLeft))
             return $"The ring is not settled {LivenessLimit / Second} s after everything healed: {_simulator.DescribeRings()}.";
-        if (!RunUntil(() => _simulator.IsQuiescent, () => _simulator.HintsLeft))
+        if (!_simulator.Poll(() => _simulator.IsQuiescent, () => _simulator.HintsLeft))
             return $"{_simulator.HintsLeft} hints and {_simulator.RequestsLeft} requests are left "
                 + $"{LivenessLimit / Second} s after everything healed.";
         _simulator.Recorder.HintsDrained();
         var convergence = new ConvergenceProbe(_simulator, _workload, Keys);
         // A failure to converge is reported by ReplicasConverge.
-        RunUntil(() => convergence.HasConverged() && convergence.OnlyOwnersHoldRows());
-        if (!RunUntil(() => convergence.Tombstones() == 0 && convergence.HasConverged(), convergence.Tombstones) && convergence.Tombstones() > 0)
+        _simulator.Poll(() => convergence.HasConverged() && convergence.OnlyOwnersHoldRows());
+        if (!_simulator.Poll(() => convergence.Tombstones() == 0 && convergence.HasConverged(), convergence.Tombstones) && convergence.Tombstones() > 0)
             return $"{convergence.Tombstones()} tombstones are left {LivenessLimit / Second} s after everything healed.";
-        convergence.ReadOnce();
-        _data.ReadOnce([.. _simulator.Members]);
-        _indexes.ReadOnce();
+        convergence.RunFinalReads();
+        _data.RunFinalReads([.. _simulator.Members]);
+        _indexes.RunFinalReads();
         // Read repair can undo the pruning of a vector clock, which is then pruned again, so wait for a stable state.
-        bool IsOver() => _simulator.IsQuiescent && convergence.Tombstones() == 0 && convergence.HasConverged();
+        bool IsStable() => _simulator.IsQuiescent && convergence.Tombstones() == 0 && convergence.HasConverged();
         for (var pass = 0; pass < 20; pass++)
         {
-            RunUntil(IsOver);
+            _simulator.Poll(IsStable);
             _simulator.Run(2 * Second);
-            if (IsOver()) break;
+            if (IsStable()) break;
         }
 
-        return _simulator.IsQuiescent ? null : $"{_simulator.RequestsLeft} requests of the last reads never ended.";
+        return _simulator.IsQuiescent ? null : $"{_simulator.RequestsLeft} requests of the final reads never completed.";
     }
 
     // Retries, because creation is rejected until all nodes know that the cluster supports bucket types.
     private void CreateType()
     {
-        RunUntil(() =>
+        _simulator.Poll(() =>
         {
             _simulator.SetProperties(_simulator.Nodes[0], TypedBucket.OfType(DataWorkload.BucketType), new BucketProperties());
             _simulator.SetProperties(_simulator.Nodes[0], TypedBucket.ActivationOf(DataWorkload.BucketType), new BucketProperties());
@@ -137,34 +132,19 @@ public sealed class SimulationRun
         });
     }
 
-    // Polls, because checking every node after each event is expensive. The timeout restarts whenever the remaining
-    // work reaches a new minimum, so slow but steady progress is not a liveness violation.
-    private bool RunUntil(Func<bool> condition, Func<int>? left = null)
-    {
-        var minLeft = int.MaxValue;
-        for (var passed = 0L; passed < LivenessLimit; passed += Second / 2)
-        {
-            if (condition()) return true;
-            if (left?.Invoke() is { } now && now < minLeft) (minLeft, passed) = (now, 0);
-            _simulator.Run(Second / 2);
-        }
-
-        return condition();
-    }
-
     private IReadOnlyList<Key> Keys => [.. _workload.Keys, .. _writeOnce.Keys, .. _indexes.Keys, .. _counters.Keys, .. _data.Rows];
 
-    private SimulationReport Report(string? crash, string? notLive, TimeSpan wall)
+    private SimulationReport Report(string? crash, string? livenessViolation, TimeSpan wallTime)
     {
         var history = _simulator.Recorder.History;
         _simulator.RecordEnd(Keys);
         // The checkers assume a final state, which an unfinished run does not have.
-        var verdict = crash is null && notLive is null ? Checker.CheckAll(history) : new Verdict();
+        var verdict = crash is null && livenessViolation is null ? Checker.CheckAll(history) : new Verdict();
         return new SimulationReport
         {
             Environment = _simulator.Environment,
             Crash = crash,
-            NotLive = notLive,
+            NotLive = livenessViolation,
             Verdict = verdict,
             Acknowledged = history.Operations.Count(static o => o.IsAcknowledgedWrite),
             SiblingsMax = history.SiblingsSeen,
@@ -173,7 +153,7 @@ public sealed class SimulationRun
             Searches = history.Searches.Count(static search => !search.AtTheEnd),
             Destroyed = history.AllKeys.Sum(static key => key.Versions.Count(static v => v.WasDestroyed)),
             VirtualTime = TimeSpan.FromMicroseconds(_simulator.Now),
-            WallTime = wall,
+            WallTime = wallTime,
             Events = _simulator.Events,
             Hash = _trace.Hash,
         };

@@ -12,7 +12,7 @@ internal sealed partial class Simulator
     public IEnumerable<SimulatedNode> Present => _nodes.Where(static node => !node.IsGone);
 
     /// <summary>The ring of the longest membership history, which is the final ring once the cluster settles.</summary>
-    public Ring Ring => MostUpToDate is { } node ? node.Membership.History.Fold().Current.Ring : Cluster.RingOf(_founding);
+    public Ring Ring => MostUpToDate is { } node ? node.Membership.History.Fold().Current.Ring : BootstrapCache.RingOf(_founding);
 
     /// <summary>The members of <see cref="Ring"/>.</summary>
     public IEnumerable<SimulatedNode> Members
@@ -37,7 +37,7 @@ internal sealed partial class Simulator
     {
         get
         {
-            var ring = MostUpToDate?.Ring ?? Cluster.RingOf(_founding);
+            var ring = MostUpToDate?.Ring ?? BootstrapCache.RingOf(_founding);
             return Present.Where(node => ring.IndexOf(node.Name) >= 0);
         }
     }
@@ -136,13 +136,13 @@ internal sealed partial class Simulator
     /// <summary>Whether the cluster is quiescent: no requests, hints or syncs, and all members reachable.</summary>
     public bool IsQuiescent => RequestsLeft == 0 && HintsLeft == 0
         && Present.All(static node => !node.Disk.HasQueuedWrites && !node.Disk.IsSyncing)
-        && EveryoneSeesEveryone;
+        && AllMembersReachable;
 
     /// <summary>Whether every member is up and reaches all others.</summary>
-    public bool EveryoneSeesEveryone => Members.All(static node => node.Machine?.View is { } view && SeesAll(view));
+    public bool AllMembersReachable => Members.All(static node => node.Machine?.View is { } view && SeesAll(view));
 
     /// <summary>Whether no network fault or pause is active, and all members see each other as reachable.</summary>
-    public bool IsUndisturbed => Environment is { Loss: 0, Straggling: 0, SlowNodes: 0 } && Network.IsFullyConnected && Members.All(node => node.PausedUntil <= Now) && EveryoneSeesEveryone;
+    public bool IsUndisturbed => Environment is { Loss: 0, Straggling: 0, SlowNodes: 0 } && Network.IsFullyConnected && Members.All(node => node.PausedUntil <= Now) && AllMembersReachable;
 
     /// <summary>Records every node's clock and its assessment of it, in the clock profile only.</summary>
     public void RecordClocks()
@@ -168,7 +168,7 @@ internal sealed partial class Simulator
             foreach (var owner in Ring.PreferenceList(partition, BucketProperties.Standard.NVal))
             {
                 var row = NodeOf(owner).Disk.Durable.Record(partition, key);
-                var record = ReferenceEquals(row, StoreImage.Damaged) ? null : row?.Record ?? Record.Empty;
+                var record = ReferenceEquals(row, StoreImage.CorruptRow) ? null : row?.Record ?? Record.Empty;
                 history.Of(key).AtTheEnd.Add((owner, record));
             }
 

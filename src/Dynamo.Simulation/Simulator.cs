@@ -33,7 +33,7 @@ internal sealed partial class Simulator
         _diskRandom = new Prng(root.Next());
         _entropy = new Prng(root.Next());
         var clocks = new Prng(root.Next());
-        _founding = Cluster.Founding(environment.Nodes, environment.Partitions, namePrefix);
+        _founding = BootstrapCache.Founding(environment.Nodes, environment.Partitions, namePrefix);
         Contexts = ContextCodec.For(_founding);
         _newClocks = new Prng(environment.Seed ^ 0xC10C);
         _mailboxes = new SimulatedMailboxes(new Prng(environment.Seed ^ 0x3A11), () => Now)
@@ -119,6 +119,24 @@ internal sealed partial class Simulator
         return until is not null && until();
     }
 
+    /// <summary>Runs until a condition holds, or returns false after <see cref="SimulatedTime.LivenessLimit"/>.</summary>
+    /// <remarks>
+    /// It polls, because checking every node after each event is expensive. The timeout restarts whenever the remaining
+    /// work reaches a new minimum, so slow but steady progress is not a liveness violation.
+    /// </remarks>
+    public bool Poll(Func<bool> condition, Func<int>? remainingWork = null)
+    {
+        var minimum = int.MaxValue;
+        for (var elapsed = 0L; elapsed < LivenessLimit; elapsed += Second / 2)
+        {
+            if (condition()) return true;
+            if (remainingWork?.Invoke() is { } remaining && remaining < minimum) (minimum, elapsed) = (remaining, 0);
+            Run(Second / 2);
+        }
+
+        return condition();
+    }
+
     /// <summary>Sends a request to a node. <paramref name="done"/> gets null if the node is or goes down.</summary>
     public void Request(SimulatedNode node, ClientRequest request, Action<Outcome?> done)
     {
@@ -139,12 +157,13 @@ internal sealed partial class Simulator
         else AfterUnlessGone(node, ReserveProcessingTime(node) - Now, () => Submit(node, request, done), done);
     }
 
+    // Schedules the action, but fails the request instead if the process has stopped by then.
     private void AfterUnlessGone(SimulatedNode node, long after, Action action, Action<Outcome?> done)
     {
-        var run = node.Incarnation;
+        var incarnation = node.Incarnation;
         After(after, () =>
         {
-            if (node.Incarnation == run) action();
+            if (node.Incarnation == incarnation) action();
             else done(null);
         });
     }
@@ -237,7 +256,7 @@ internal sealed partial class Simulator
     {
         if (scheduled.Kind == EventKind.Call)
         {
-            Trace.Fold(Now, EventKind.Call, -1, 0);
+            Trace.AddToHash(Now, EventKind.Call, -1, 0);
             ((Action)scheduled.Payload!)();
             return;
         }
@@ -260,7 +279,7 @@ internal sealed partial class Simulator
                 break;
             case EventKind.Wake:
                 if (node.WakeAt == Now) node.WakeAt = 0;
-                Trace.Fold(Now, EventKind.Wake, node.Index, 0);
+                Trace.AddToHash(Now, EventKind.Wake, node.Index, 0);
                 node.CountWake(Now);
                 Wake(node);
                 break;
@@ -292,14 +311,14 @@ internal sealed partial class Simulator
     private void Receive(SimulatedNode node, int from, byte[] bytes)
     {
         var message = SimulatedWire.Decode(bytes);
-        Trace.Fold(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
+        Trace.AddToHash(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
         if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
         Step(node, _nodes[from].Name, message);
     }
 
     private void Step(SimulatedNode node, NodeId from, Message message)
     {
-        var machine = Begin(node);
+        var machine = BeginStep(node);
         try
         {
             machine.OnMessage(from, message, node.Clock.At(Now), _effects);
@@ -309,7 +328,7 @@ internal sealed partial class Simulator
             TraceReadFailure(node, fault);
         }
 
-        Finish(node, machine);
+        FinishStep(node, machine);
     }
 
     // A read error aborts the step. The input is lost, but the effects emitted before the error still apply.
@@ -321,7 +340,7 @@ internal sealed partial class Simulator
     private void Step(SimulatedNode node, Action<DynamoNode, Instant, Effects> input)
     {
         if (node.Machine is null) return;
-        var machine = Begin(node);
+        var machine = BeginStep(node);
         try
         {
             input(machine, node.Clock.At(Now), _effects);
@@ -331,17 +350,17 @@ internal sealed partial class Simulator
             TraceReadFailure(node, fault);
         }
 
-        Finish(node, machine);
+        FinishStep(node, machine);
     }
 
-    private DynamoNode Begin(SimulatedNode node)
+    private DynamoNode BeginStep(SimulatedNode node)
     {
-        Invariant.Holds(!_stepping, "One input at a time.");
+        Invariant.Holds(!_stepping, "A node processes one input at a time.");
         _stepping = true;
         return node.Machine!;
     }
 
-    private void Finish(SimulatedNode node, DynamoNode machine)
+    private void FinishStep(SimulatedNode node, DynamoNode machine)
     {
         machine.CheckInvariants();
         node.Rings = (machine.Ring, machine.Membership.State.Other);
@@ -366,12 +385,12 @@ internal sealed partial class Simulator
                 // A listing may have more pages.
                 if (reply.Outcome is not Listing { Last: false }) node.Clients.Remove(reply.Request.Value);
                 var outcome = _mutant?.OnReply(reply.Outcome) ?? reply.Outcome;
-                Trace.Fold(Now, EventKind.Call, node.Index, Trace.Of(outcome));
+                Trace.AddToHash(Now, EventKind.Call, node.Index, Trace.Of(outcome));
                 done(outcome);
                 break;
-            case Effect.StartOver over:
-                var run = node.Incarnation;
-                After(1, () => StartOver(node, run, over.First));
+            case Effect.StartOver startOver:
+                var incarnation = node.Incarnation;
+                After(1, () => StartOver(node, incarnation, startOver.First));
                 break;
             case Effect.Observe observe when Trace.Tells && TraceFormatter.Of(observe.Observation) is { } observed:
                 Trace.WriteLine(Now, node.Name.Name, observed);
@@ -379,11 +398,12 @@ internal sealed partial class Simulator
         }
     }
 
-    private void StartOver(SimulatedNode node, int run, IReadOnlyList<StoreChange> first)
+    // Wipes the node and restarts it as a new one, as its state machine requested.
+    private void StartOver(SimulatedNode node, int incarnation, IReadOnlyList<StoreChange> initialData)
     {
-        if (node.Incarnation != run || node.Machine is null) return;
+        if (node.Incarnation != incarnation || node.Machine is null) return;
         Kill(node, wipe: true);
-        node.Disk.Initialize(first);
+        node.Disk.Initialize(initialData);
         Start(node);
     }
 
@@ -398,15 +418,15 @@ internal sealed partial class Simulator
         if (message is ForwardPut forward) Recorder.Forwarded(forward.Request);
         if (_mutant is null)
         {
-            Post(node.Index, _indexByName[to.Name], message);
+            Transmit(node.Index, _indexByName[to.Name], message);
             return;
         }
 
         foreach (var (from, receiver, changed) in _mutant.OnSend(node.Name, to, message))
-            Post(_indexByName[from.Name], _indexByName[receiver.Name], changed);
+            Transmit(_indexByName[from.Name], _indexByName[receiver.Name], changed);
     }
 
-    private void Post(int from, int to, Message message)
+    private void Transmit(int from, int to, Message message)
     {
         var (copies, first, second) = Network.Route(from, to);
         if (copies == 0) return;
@@ -422,7 +442,7 @@ internal sealed partial class Simulator
             if (TraceFormatter.Of(change) is { } written) Trace.WriteLine(Now, node.Name.Name, written);
         Recorder.WriteQueued(node, write.Changes, Now);
         node.Disk.Enqueue(write.Id, write.Changes);
-        if (_mutant?.ReportsEarly == true)
+        if (_mutant?.ReportsDurableEarly == true)
             _events.Add(Now + 1, new SimulatedEvent(EventKind.ReportedEarly, node.Index, -1, node.Incarnation, write.Id));
         if (!node.Disk.IsSyncing) BeginSync(node);
     }
@@ -443,7 +463,7 @@ internal sealed partial class Simulator
         var fails = node.DiskFailsUntil > Now && !Healed && _diskRandom.Chance(0.5);
         if (fails) Recorder.History.WritesFailed = true;
         var ended = node.Disk.EndSync(fails);
-        Trace.Fold(Now, EventKind.Synced, node.Index, (ulong)ended.Count * 2 + (fails ? 1UL : 0));
+        Trace.AddToHash(Now, EventKind.Synced, node.Index, (ulong)ended.Count * 2 + (fails ? 1UL : 0));
         foreach (var (write, result) in ended)
             if (result.Ok) Recorder.Durable(node.Name, write.Changes, Now);
         if (node.Disk.HasQueuedWrites) BeginSync(node);

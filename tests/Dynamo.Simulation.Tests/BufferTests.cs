@@ -143,7 +143,7 @@ public class BufferTests
         _disk.Initialize([new StoreChange.PutLease(Partition, new GenerationLease(5, at, IsSealed: true))]);
         _replica = Begin();
         _replica.OnView(new ClusterView(
-            Self, Cluster.RingOf(Cluster.Founding(3, 16)), static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty));
+            Self, BootstrapCache.RingOf(BootstrapCache.Founding(3, 16)), static _ => true, ImmutableSortedDictionary<string, PropertyEntry>.Empty));
     }
 
     // Replies that the other owners have seen no dot above the lease, so the generation continues.

@@ -55,7 +55,7 @@ public class MachinesOverDiskTests
     {
         Enqueue(
             new StoreChange.PutLease(Partition, new GenerationLease(5, 10, IsSealed: true)),
-            new StoreChange.PutRecord(Partition, Cart, StoreImage.Damaged));
+            new StoreChange.PutRecord(Partition, Cart, StoreImage.CorruptRow));
         _disk.BeginSync();
         _disk.EndSync(fails: false);
         var settings = NodeSettings.Standard with { LeaseBlock = leaseBlock };
@@ -89,9 +89,9 @@ public class MachinesOverDiskTests
     [Fact]
     public void Two_puts_of_one_key_that_are_due_together_do_not_overwrite_each_other()
     {
-        var founding = Cluster.Founding(nodes: 6, partitions: 16);
+        var founding = BootstrapCache.Founding(nodes: 6, partitions: 16);
         var key = Enumerable.Range(0, 1000).Select(static i => Key.Of("carts", $"k{i}"))
-            .First(k => !Cluster.RingOf(founding).PreferenceList(Cluster.RingOf(founding).PartitionOf(k), 3).Contains(Self));
+            .First(k => !BootstrapCache.RingOf(founding).PreferenceList(BootstrapCache.RingOf(founding).PartitionOf(k), 3).Contains(Self));
         var node = new DynamoNode(Self, founding, ContextCodec.For(founding), _disk, NodeSettings.Standard, 7);
         Step(() => node.Start(Now, _effects), node, Now);
         foreach (var member in founding.Members)

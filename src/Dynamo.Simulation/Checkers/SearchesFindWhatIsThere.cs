@@ -9,7 +9,7 @@ namespace Dynamo.Simulation;
 /// A query must return every value that was acknowledged before it began and cannot have been replaced, none that an
 /// acknowledged write had replaced, and each (term, key) pair once, in order. After healing it must match the gets
 /// exactly. A write acknowledged by fallbacks counts only while they are reachable, and a write is exempt if faults
-/// destroyed as many copies as acknowledged it. This is a black-box checker; see <see cref="ClientsView"/>.
+/// destroyed as many copies as acknowledged it. This is a black-box checker; see <see cref="ClientView"/>.
 /// </remarks>
 public sealed class SearchesFindWhatIsThere : Checker
 {
@@ -20,7 +20,7 @@ public sealed class SearchesFindWhatIsThere : Checker
     public override void Check(RunHistory history, Verdict verdict)
     {
         if (history.Searches.Count == 0) return;
-        var keys = history.Keys.GroupBy(static key => key.Key.Bucket).ToDictionary(static bucket => bucket.Key, static bucket => bucket.Select(static key => (Key: key, View: new ClientsView(key))).ToList());
+        var keys = history.Keys.GroupBy(static key => key.Key.Bucket).ToDictionary(static bucket => bucket.Key, static bucket => bucket.Select(static key => (Key: key, View: new ClientView(key))).ToList());
         foreach (var search in history.Searches)
         {
             var found = search.Found.ToHashSet();
@@ -35,7 +35,7 @@ public sealed class SearchesFindWhatIsThere : Checker
                     var isFound = found.Contains((TermOf(search.Field, put), name));
                     if (isFound || !MustBeFound(search, key, view, put)) continue;
                     verdict.Lost++;
-                    verdict.Add(this, $"{search} lacks the value of {put}, which is there.");
+                    verdict.Add(this, $"{search} lacks the value of {put}, which is present.");
                 }
 
                 foreach (var (term, _) in found.Where(one => one.Name == name))
@@ -67,22 +67,22 @@ public sealed class SearchesFindWhatIsThere : Checker
     private static int Compare(string field, string x, string y) => field == IndexWorkload.Number
         ? int.Parse(x, CultureInfo.InvariantCulture).CompareTo(int.Parse(y, CultureInfo.InvariantCulture)) : string.CompareOrdinal(x, y);
 
-    private static bool MustBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
+    private static bool MustBeFound(SearchSeen search, KeyHistory key, ClientView view, Operation put)
     {
         if (search.AtTheEnd && view.FinalPuts is { } end) return end.Contains(put.Id) && put.Ttl is null;
         if (!put.IsAcknowledgedWrite || !(put.Ended < search.Began) || !IsVisibleTo(search, put) || !key.KeepsWhat(put.Needed, put.Began, search.Ended)) return false;
         if (put.Ttl is { } ttl && put.SlowestClock + Microseconds(ttl) <= search.FastestClock) return false;
         return !key.Operations.Exists(write => write != put && write.Began < search.Ended && IsWrite(write)
-            && (key.LastWriteWins ? !ClientsView.IsSurelyLater(put, write) : view.Seen(write.GivenToken).Contains(put.Id)));
+            && (key.LastWriteWins ? !ClientView.IsSurelyLater(put, write) : view.Seen(write.GivenToken).Contains(put.Id)));
     }
 
-    private static bool MayBeFound(SearchSeen search, KeyHistory key, ClientsView view, Operation put)
+    private static bool MayBeFound(SearchSeen search, KeyHistory key, ClientView view, Operation put)
     {
         if (put.Began > search.Ended || LatestExpiryOf(put) <= search.SlowestClock) return false;
         if (search.AtTheEnd && view.FinalPuts is { } end) return end.Contains(put.Id) || put.Ttl is not null;
         return !key.Operations.Exists(write => write != put && write.IsAcknowledgedWrite && write.Ended < search.Began
             && IsVisibleTo(search, write) && key.KeepsWhat(write.Needed, write.Began, search.Ended)
-            && (key.LastWriteWins ? ClientsView.IsSurelyLater(write, put) && put.Ended is not null : view.Seen(write.GivenToken).Contains(put.Id)));
+            && (key.LastWriteWins ? ClientView.IsSurelyLater(write, put) && put.Ended is not null : view.Seen(write.GivenToken).Contains(put.Id)));
     }
 
     // A query reads each key from two owners, or from the nodes that hold hints for them.

@@ -30,7 +30,7 @@ public sealed class SetsAndMapsMerge : Checker
             var changes = data.Operations.SelectMany(static o => o.Steps.Select(step => new Change(o, step)))
                 .ToLookup(static change => change.Step.Path);
             foreach (var operation in data.Operations) CheckShown(data.Key, operation, changes, verdict);
-            if (data.FinalValue is not { } end) continue;
+            if (data.FinalValue is not { } final) continue;
             List<Change> removes = [.. changes.SelectMany(static all => all)
                 .Where(static change => change.Step.IsRemove)];
             foreach (var all in changes)
@@ -40,27 +40,27 @@ public sealed class SetsAndMapsMerge : Checker
                     data.Key, all.Key, [.. all.Where(static change => !change.Step.IsRemove)],
                     [.. removes.Where(r => all.Key.Bytes.StartsWith(r.Step.Path.Bytes))
                         .Select(static r => r.Operation)]);
-                CheckLost(history, entry, end, verdict);
-                CheckResurrected(history, entry, end, verdict);
+                CheckLost(history, entry, final, verdict);
+                CheckResurrected(history, entry, final, verdict);
             }
         }
     }
 
-    private void CheckLost(RunHistory history, Entry entry, ObservedData end, Verdict verdict)
+    private void CheckLost(RunHistory history, Entry entry, ObservedData final, Verdict verdict)
     {
-        var isThere = end.Entries.TryGetValue(entry.Path, out var shown);
+        var isPresent = final.Entries.TryGetValue(entry.Path, out var shown);
         var times = entry.Path.Kind == DataKind.Counter ? CountsOf(shown, entry.Puts).Times : null;
         for (var i = 0; i < entry.Puts.Count; i++)
         {
             var (put, step) = entry.Puts[i];
-            if (!IsDurablyAcknowledged(history, put) || (times is null ? isThere : times[i] > 0)) continue;
+            if (!IsDurablyAcknowledged(history, put) || (times is null ? isPresent : times[i] > 0)) continue;
             if (entry.Removes.Exists(remove => remove != put && LatestSeen(remove, entry.Path) >= put.Began)) continue;
             verdict.Lost++;
             verdict.Add(this, $"{put} wrote {step} at {entry}, which is missing.");
         }
     }
 
-    private void CheckResurrected(RunHistory history, Entry entry, ObservedData end, Verdict verdict)
+    private void CheckResurrected(RunHistory history, Entry entry, ObservedData final, Verdict verdict)
     {
         // The end of a write is known only if at least two of the three replicas acknowledged it.
         var lastPut = entry.Puts.Count > 0
@@ -75,9 +75,9 @@ public sealed class SetsAndMapsMerge : Checker
             var seen = remove.Given?.Versions(entry.Path);
             var isCovered = live.Any(version => seen?.Covers(version.Dot) == true);
             var isLast = history.IsCalm && (remove.Given?.From ?? remove.Began) > lastPut;
-            if (!isCovered && !(isLast && end.Entries.ContainsKey(entry.Path))) continue;
+            if (!isCovered && !(isLast && final.Entries.ContainsKey(entry.Path))) continue;
             verdict.Resurrected++;
-            verdict.Add(this, $"{entry} is there, though {remove} had seen and removed it.");
+            verdict.Add(this, $"{entry} is present, though {remove} had seen and removed it.");
         }
     }
 

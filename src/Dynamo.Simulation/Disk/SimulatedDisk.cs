@@ -25,7 +25,9 @@ internal sealed class SimulatedDisk : INodeStore
     private readonly SortedDictionary<(PartitionId Partition, Key Key), (StoredRecord Outline, long BodyBytes)> _corruptValues = [];
     private readonly Mutant? _mutant;
     private readonly List<DiskWrite> _waiting = [];
-    private readonly List<(StoreChange Change, object? Before)> _cached = [];
+
+    // Changes that a false sync reported as durable, with the previous contents of their rows.
+    private readonly List<(StoreChange Change, object? Before)> _volatileCache = [];
     private readonly HintOverlay _hints = new();
     private StoreImage _image = new();
     private int _inFlight, _failures;
@@ -108,7 +110,7 @@ internal sealed class SimulatedDisk : INodeStore
     }
 
     /// <summary>Makes the contents of a lying disk's cache durable.</summary>
-    public void Flush() => _cached.Clear();
+    public void Flush() => _volatileCache.Clear();
 
     // Must be called whenever the image changes beneath the queued writes.
     private void RebuildHintOverlay()
@@ -120,7 +122,7 @@ internal sealed class SimulatedDisk : INodeStore
 
     private void Apply(StoreChange change)
     {
-        if (FakesSyncs) _cached.Add((change, _image.Before(change)));
+        if (FakesSyncs) _volatileCache.Add((change, _image.Before(change)));
         _image.Apply(change);
     }
 
@@ -155,7 +157,7 @@ internal sealed class SimulatedDisk : INodeStore
             if (ReadWithoutFaults(partition, key).Stored is not { } stored) continue;
             page.Add((key, stored));
             // Like the real store, end the page at a large value to bound memory use.
-            if (IsLong(stored)) break;
+            if (HasLargeValue(stored)) break;
         }
 
         return page;
@@ -187,7 +189,7 @@ internal sealed class SimulatedDisk : INodeStore
         {
             if (page.Count >= limit) break;
             var read = ReadWithoutFaults(partition, key);
-            if (read.Stored is { } stored) page.Add((key, IsLong(stored) ? OutlineOf(stored) : stored));
+            if (read.Stored is { } stored) page.Add((key, HasLargeValue(stored) ? OutlineOf(stored) : stored));
             else if (read.Status == StoreReadStatus.Corrupt && _corruptValues.TryGetValue((partition, key), out var corrupt)) page.Add((key, corrupt.Outline));
         }
 
@@ -304,7 +306,7 @@ internal sealed class SimulatedDisk : INodeStore
 
         var stored = _image.Record(partition, key);
         return stored is null ? new StoreRead(StoreReadStatus.Missing)
-            : ReferenceEquals(stored, StoreImage.Damaged) ? new StoreRead(StoreReadStatus.Corrupt)
+            : ReferenceEquals(stored, StoreImage.CorruptRow) ? new StoreRead(StoreReadStatus.Corrupt)
             : new StoreRead(StoreReadStatus.Found, stored);
     }
 
@@ -328,7 +330,7 @@ internal sealed class SimulatedDisk : INodeStore
         return all;
     }
 
-    private static bool IsLong(StoredRecord stored) => stored.Record.BodyBytes > MaxInlineBytes;
+    private static bool HasLargeValue(StoredRecord stored) => stored.Record.BodyBytes > MaxInlineBytes;
 
     private static StoredRecord OutlineOf(StoredRecord stored) => stored with { Record = RecordCodec.OutlineOf(stored.Record) };
 
@@ -340,22 +342,22 @@ internal sealed class SimulatedDisk : INodeStore
     /// <returns>
     /// The unacknowledged writes that became durable, and the rows that were reported durable but are lost.
     /// </returns>
-    public (List<DiskWrite> Survivors, List<(Key Key, VersionVector Clock, bool ByLie)> Lost) Crash(Prng random, bool torn)
+    public (List<DiskWrite> Survivors, List<(Key Key, VersionVector Clock, bool ByFalseSync)> Lost) Crash(Prng random, bool torn)
     {
         var lost = new List<(Key, VersionVector, bool)>();
         var survivors = _inFlight > 0 ? random.Below(_inFlight + 1) : 0;
         var reached = _waiting.GetRange(0, survivors);
         foreach (var write in reached)
             foreach (var change in write.Changes) Apply(change);
-        if (torn && survivors < _inFlight) Tear(_waiting[survivors], lost);
+        if (torn && survivors < _inFlight) TearFirstRow(_waiting[survivors], lost);
         _waiting.Clear();
         _hints.Clear();
         _inFlight = 0;
-        if (_cached.Count > 0)
+        if (_volatileCache.Count > 0)
         {
-            var kept = random.Below(_cached.Count + 1);
-            for (var i = _cached.Count - 1; i >= kept; i--) Undo(_cached[i].Change, _cached[i].Before, lost);
-            _cached.Clear();
+            var kept = random.Below(_volatileCache.Count + 1);
+            for (var i = _volatileCache.Count - 1; i >= kept; i--) Undo(_volatileCache[i].Change, _volatileCache[i].Before, lost);
+            _volatileCache.Clear();
         }
 
         FakesSyncs = false;
@@ -363,12 +365,12 @@ internal sealed class SimulatedDisk : INodeStore
     }
 
     /// <summary>Replaces the disk with an empty one, and returns the rows that were lost.</summary>
-    public List<(Key Key, VersionVector Clock, bool ByLie)> Wipe()
+    public List<(Key Key, VersionVector Clock, bool ByFalseSync)> Wipe()
     {
         List<(Key, VersionVector, bool)> lost = [.. _image.RowClocks().Select(static row => (row.Key, row.Clock, false))];
         _image = new StoreImage();
         _corruptValues.Clear();
-        _cached.Clear();
+        _volatileCache.Clear();
         return lost;
     }
 
@@ -378,11 +380,11 @@ internal sealed class SimulatedDisk : INodeStore
         var copy = new SimulatedDisk(null);
         foreach (var partition in _image.Partitions)
             foreach (var key in _image.KeysOf(partition, null))
-                if (_image.Record(partition, key) is { } stored && !ReferenceEquals(stored, StoreImage.Damaged))
+                if (_image.Record(partition, key) is { } stored && !ReferenceEquals(stored, StoreImage.CorruptRow))
                     copy._image.Apply(new StoreChange.PutRecord(partition, key, stored));
         foreach (var owner in _image.HintOwners)
             foreach (var key in _image.HintKeysOf(owner, null))
-                if (_image.Hint(owner, key) is { } hint && !ReferenceEquals(hint.Stored, StoreImage.Damaged))
+                if (_image.Hint(owner, key) is { } hint && !ReferenceEquals(hint.Stored, StoreImage.CorruptRow))
                     copy._image.Apply(new StoreChange.PutHint(hint));
         for (var p = 0; p < partitions; p++)
             if (_image.Cell(ReapMark.CellOf(new PartitionId(p))) is { } cell)
@@ -399,7 +401,7 @@ internal sealed class SimulatedDisk : INodeStore
 
     /// <summary>Corrupts one stored record, hint or lease.</summary>
     /// <returns>The row that was lost, or null if there was nothing to corrupt.</returns>
-    public (Key Key, VersionVector Clock, bool ByLie)? FlipBit(Prng random)
+    public (Key Key, VersionVector Clock, bool ByFalseSync)? FlipBit(Prng random)
     {
         var partitions = _image.Partitions.ToList();
         if (partitions.Count == 0) return null;
@@ -419,19 +421,19 @@ internal sealed class SimulatedDisk : INodeStore
         var key = keys[random.Below(keys.Count)];
         var row = _image.Record(partition, key)!;
         var held = row.Record.Clock;
-        if (IsLong(row)) _corruptValues[(partition, key)] = (OutlineOf(row), row.Record.BodyBytes);
+        if (HasLargeValue(row)) _corruptValues[(partition, key)] = (OutlineOf(row), row.Record.BodyBytes);
         else _corruptValues.Remove((partition, key));
-        _image.SetRecord(partition, key, StoreImage.Damaged);
+        _image.SetRecord(partition, key, StoreImage.CorruptRow);
         return (key, held, false);
     }
 
-    private void Tear(in DiskWrite write, List<(Key, VersionVector, bool)> lost)
+    private void TearFirstRow(in DiskWrite write, List<(Key, VersionVector, bool)> lost)
     {
         foreach (var change in write.Changes)
         {
             if (change is not StoreChange.PutRecord put) continue;
             if (_image.Record(put.Partition, put.Key) is { } old) lost.Add((put.Key, old.Record.Clock, false));
-            _image.SetRecord(put.Partition, put.Key, StoreImage.Damaged);
+            _image.SetRecord(put.Partition, put.Key, StoreImage.CorruptRow);
             _corruptValues.Remove((put.Partition, put.Key));
             return;
         }

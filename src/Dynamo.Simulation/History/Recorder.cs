@@ -29,16 +29,16 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
         operation.Outcome = outcome;
         if (outcome is null) return;
         operation.Ended = now;
-        var (token, shown) = outcome switch
+        var (token, returned) = outcome switch
         {
             Found found => (found.Context, found.Siblings),
             Stored stored => (stored.Context, stored.Siblings),
             NotFound missing => (missing.Context, []),
             _ => (default, []),
         };
-        operation.Shown = shown;
+        operation.Shown = returned;
         if (!token.IsEmpty) operation.Returned = Decode(operation.Key, token);
-        foreach (var sibling in shown) Observe(operation.Key, sibling, now).WasShown = true;
+        foreach (var sibling in returned) Observe(operation.Key, sibling, now).WasShown = true;
         if (operation is { IsAcknowledgedWrite: true, Kind: not OperationKind.Increment }) operation.DurableAt = CountHolders(operation, operation.Coming?.Ring);
     }
 
@@ -47,8 +47,8 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     private int CountHolders(Operation write, Ring? pendingRing)
     {
         var max = 0;
-        if (!_queued.TryGetValue(write.Key, out var asked)) return max;
-        foreach (var (version, at) in asked.Values)
+        if (!_queued.TryGetValue(write.Key, out var queued)) return max;
+        foreach (var (version, at) in queued.Values)
         {
             if (!IsOwn(version, at) || write.Returned?.Covers(version.Dot) != true) continue;
             var holders = 0;
@@ -132,9 +132,9 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     }
 
     /// <summary>Records that a write was reported durable, which makes the node responsible for its hints.</summary>
-    public void ReportedDurable(NodeId node, IReadOnlyList<StoreChange> asked)
+    public void ReportedDurable(NodeId node, IReadOnlyList<StoreChange> queued)
     {
-        foreach (var change in asked)
+        foreach (var change in queued)
         {
             switch (change)
             {
@@ -164,10 +164,10 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     /// Records that a fault destroyed rows that had been reported durable, given all remaining disks.
     /// </summary>
     public void Destroyed(
-        NodeId node, IReadOnlyList<(Key Key, VersionVector Clock, bool ByLie)> lost, IReadOnlyList<StoreImage> disks, long now)
+        NodeId node, IReadOnlyList<(Key Key, VersionVector Clock, bool ByFalseSync)> lost, IReadOnlyList<StoreImage> disks, long now)
     {
         if (lost.Count == 0) return;
-        foreach (var (key, _, byLie) in lost) History.Of(key).CopiesLost.Add(new CopyLost(node, now, byLie));
+        foreach (var (key, _, byFalseSync) in lost) History.Of(key).CopiesLost.Add(new CopyLost(node, now, byFalseSync));
         var left = new Dictionary<Key, List<VersionVector>>();
         foreach (var (key, clock, hintFor) in disks.SelectMany(static disk => disk.RowClocks()))
         {
@@ -177,10 +177,10 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
             else left.Add(key, [clock]);
         }
 
-        foreach (var (key, clock, byLie) in lost)
+        foreach (var (key, clock, byFalseSync) in lost)
         {
             // After a false sync the store does not know what it lost, so other copies do not guarantee survival.
-            var copies = byLie ? [] : left.GetValueOrDefault(key) ?? [];
+            var copies = byFalseSync ? [] : left.GetValueOrDefault(key) ?? [];
             foreach (var version in History.Of(key).Versions)
                 if (clock.Covers(version.Dot) && !copies.Exists(copy => copy.Covers(version.Dot))) version.WasDestroyed = true;
         }
@@ -206,10 +206,11 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
 
     private VersionSeen Observe(Key key, Sibling sibling, long now)
     {
-        if (!_queued.TryGetValue(key, out var asked) || !asked.TryGetValue(sibling.Dot, out var first)) return History.See(key, sibling, now);
+        if (!_queued.TryGetValue(key, out var queued) || !queued.TryGetValue(sibling.Dot, out var first)) return History.See(key, sibling, now);
         return History.See(key, IsDiscarded(sibling) && History.Of(key).Find(sibling.Dot) is null ? first.Sibling : sibling, now, first.At);
     }
 
+    // An expired version whose value has been dropped.
     private static bool IsDiscarded(Sibling sibling) => sibling is { IsTombstone: true, ExpiresAt: > 0 };
 
     private static bool HasExpiredAt(long expiresAt, long now, SimulatedNode node) => expiresAt > 0 && expiresAt <= node.Clock.At(now).Microseconds;
@@ -219,8 +220,8 @@ internal sealed class Recorder(ContextCodec contexts, IReadOnlyList<SimulatedNod
     private bool IsUnexpired(Sibling sibling, long now) => !HasExpiredAt(sibling.ExpiresAt, now);
 
     private static void Add(
-        Dictionary<(NodeId Node, Key Key), VersionVector> to, (NodeId Node, Key Key) place, VersionVector clock) =>
-        to[place] = to.TryGetValue(place, out var known) ? known.Merge(clock) : clock;
+        Dictionary<(NodeId Node, Key Key), VersionVector> to, (NodeId Node, Key Key) row, VersionVector clock) =>
+        to[row] = to.TryGetValue(row, out var known) ? known.Merge(clock) : clock;
 
     private void Deliver(NodeId owner, Key key, VersionVector clock)
     {

@@ -44,13 +44,13 @@ public sealed class RunHistory
     /// <summary>The maximum tolerated clock skew.</summary>
     public TimeSpan MaxClockSkew { get; set; }
 
-    /// <summary>The members at the end; empty in a history that has none on record.</summary>
+    /// <summary>The members at the end; empty if they were not recorded.</summary>
     public ImmutableSortedSet<NodeId> MembersAtTheEnd { get; set; } = [];
 
-    /// <summary>Every change of the membership that an administrator has committed, in order.</summary>
+    /// <summary>Every membership change that an operator has committed, in order.</summary>
     public List<MembershipChange> ChangesCommitted { get; } = [];
 
-    /// <summary>Every change in the longest history of the membership at the end, in its order.</summary>
+    /// <summary>The changes in the longest membership history at the end, in order.</summary>
     public ImmutableArray<MembershipChange> ChangesAtTheEnd { get; set; } = [];
 
     /// <summary>The latency measurements of a hint storm; null in other runs.</summary>
@@ -110,111 +110,6 @@ public sealed class RunHistory
     }
 }
 
-/// <summary>The history and final state of one key.</summary>
-/// <param name="key">The key.</param>
-public sealed class KeyHistory(Key key)
-{
-    private readonly Dictionary<Dot, VersionSeen> _byDot = [];
-    private readonly List<VersionSeen> _versions = [];
-
-    /// <summary>The key.</summary>
-    public Key Key { get; } = key;
-
-    /// <summary>Whether its bucket uses last-write-wins.</summary>
-    public bool LastWriteWins { get; set; }
-
-    /// <inheritdoc cref="RunHistory.IsBuffered"/>
-    public bool IsBuffered { get; init; }
-
-    /// <summary>
-    /// Whether it is a counter, which <see cref="CountersCountOnce"/> checks instead of the causal checkers.
-    /// </summary>
-    public bool IsCounter { get; set; }
-
-    /// <summary>Every operation on it, in the order in which they began.</summary>
-    public List<Operation> Operations { get; } = [];
-
-    /// <summary>Every version that was durable or returned to a client, in the order observed.</summary>
-    public IReadOnlyList<VersionSeen> Versions => _versions;
-
-    /// <summary>The pairs of different versions that share a dot.</summary>
-    public List<(Sibling First, Sibling Second)> Disputes { get; } = [];
-
-    /// <summary>Each owner's final record: <see cref="Record.Empty"/> if absent, null if corrupt.</summary>
-    public List<(NodeId Owner, Record? Record)> AtTheEnd { get; } = [];
-
-    /// <summary>The members that hold a row at the end but are not owners.</summary>
-    public List<NodeId> StraysAtTheEnd { get; } = [];
-
-    /// <summary>The copies that faults destroyed, in order.</summary>
-    public List<CopyLost> CopiesLost { get; } = [];
-
-    /// <summary>Returns whether at least one copy of a write must have survived the faults in a period.</summary>
-    /// <remarks>
-    /// It must, unless that many nodes lost a copy of the key. A false sync voids the guarantee: the store vouches for
-    /// data that it lacks, so other nodes may lose theirs too.
-    /// </remarks>
-    /// <param name="copies">The number of nodes that had the write.</param>
-    /// <param name="since">The start of the write, in virtual microseconds.</param>
-    /// <param name="until">The time of the read, in virtual microseconds.</param>
-    public bool KeepsWhat(int copies, long since, long until = long.MaxValue)
-    {
-        var nodesWithLoss = new SortedSet<NodeId>();
-        foreach (var loss in CopiesLost)
-        {
-            if (loss.At < since || loss.At > until) continue;
-            if (loss.ByLie) return false;
-            nodesWithLoss.Add(loss.Node);
-        }
-
-        return nodesWithLoss.Count < copies;
-    }
-
-    /// <summary>The merge of the owners' final records.</summary>
-    public Record Merged
-    {
-        get
-        {
-            var merged = Record.Empty;
-            foreach (var (_, record) in AtTheEnd)
-                if (record is not null) merged = merged.Merge(record);
-            return merged;
-        }
-    }
-
-    /// <summary>Records a version, and a conflict if its dot already identifies a different one.</summary>
-    public VersionSeen See(Sibling sibling, long now, long asked)
-    {
-        if (_byDot.TryGetValue(sibling.Dot, out var known))
-        {
-            if (known.ExpiresAt == 0) known.ExpiresAt = sibling.ExpiresAt;
-            if (!IsSame(known, sibling) && !Disputes.Exists(d => d.Second.Equals(sibling)))
-                Disputes.Add((known.Sibling, sibling));
-            return known;
-        }
-
-        var seen = new VersionSeen { Sibling = sibling, FirstSeen = now, FirstAsked = asked, Put = Operation.IdOf(sibling.Value), ExpiresAt = sibling.ExpiresAt };
-        _byDot.Add(sibling.Dot, seen);
-        _versions.Add(seen);
-        return seen;
-    }
-
-    // Responses omit the expiry time, and an expired value may have been discarded.
-    private static bool IsSame(VersionSeen known, Sibling sibling) => known.Sibling.Equals(sibling)
-        || (known.Sibling.Timestamp == sibling.Timestamp && known.ExpiresAt > 0
-            && (sibling.ExpiresAt == known.ExpiresAt || (sibling.ExpiresAt == 0 && !sibling.IsTombstone))
-            && (sibling.IsTombstone || known.Sibling.IsTombstone || sibling.Value!.Equals(known.Sibling.Value)));
-
-    /// <summary>Returns the version with this dot, or null if it was never durable or returned to a client.</summary>
-    public VersionSeen? Find(Dot dot) => _byDot.GetValueOrDefault(dot);
-}
-
-/// <summary>A copy of a key that a fault destroyed.</summary>
-/// <param name="Node">The node that held it.</param>
-/// <param name="At">The time, in virtual microseconds.</param>
-/// <param name="ByLie">Whether it was lost because the disk had falsely reported a sync.</param>
-public readonly record struct CopyLost(NodeId Node, long At, bool ByLie = false);
-
 /// <summary>The lifetime of one hint, from being reported durable until its removal.</summary>
 public sealed class HintStay
 {
@@ -254,75 +149,6 @@ public sealed class HintStay
     public override string ToString() => $"the hint for {Owner} at {Holder} of {Key} ({Clock})";
 }
 
-/// <summary>The client latencies under the same load, before and during a hint storm.</summary>
-public sealed class StormMeasure
-{
-    /// <summary>The baseline, without hint delivery.</summary>
-    public LatencyWindow Calm { get; } = new();
-
-    /// <summary>The latencies while hints were delivered.</summary>
-    public LatencyWindow Storm { get; } = new();
-
-    /// <summary>The number of hints delivered.</summary>
-    public int Delivered { get; set; }
-
-    /// <summary>The time from the owner's return until all hints were delivered.</summary>
-    public TimeSpan Took { get; set; }
-
-    /// <summary>The limit for p99.9 during the storm: the baseline plus 10% or 1 ms, whichever is greater.</summary>
-    public TimeSpan Allowed
-    {
-        get
-        {
-            var calm = Calm.Percentile(0.999);
-            return calm + TimeSpan.FromTicks(Math.Max(calm.Ticks / 10, TimeSpan.TicksPerMillisecond));
-        }
-    }
-
-    /// <summary>Returns the results as lines of text.</summary>
-    public IEnumerable<string> Describe()
-    {
-        yield return $"calm:  {Calm}";
-        yield return $"storm: {Storm}; p99.9 may be {Allowed.TotalMilliseconds:F2} ms";
-        yield return $"{Delivered} hints were delivered in {Took.TotalSeconds:F2} s";
-    }
-}
-
-/// <summary>The latencies of the requests that began in one phase of a run.</summary>
-public sealed class LatencyWindow
-{
-    private readonly List<long> _latencies = [];
-    private bool _sorted;
-
-    /// <summary>The number of successful requests.</summary>
-    public int Answered => _latencies.Count;
-
-    /// <summary>The number of requests that were rejected, failed, or got no response.</summary>
-    public int Failed { get; set; }
-
-    /// <summary>Records the latency of a successful request.</summary>
-    public void Add(long microseconds)
-    {
-        _latencies.Add(microseconds);
-        _sorted = false;
-    }
-
-    /// <summary>Returns a latency percentile by nearest rank, or zero if there were no requests.</summary>
-    /// <param name="share">The fraction, above 0 and at most 1: 0.999 for p99.9.</param>
-    public TimeSpan Percentile(double share)
-    {
-        if (_latencies.Count == 0) return TimeSpan.Zero;
-        if (!_sorted) _latencies.Sort();
-        _sorted = true;
-        return TimeSpan.FromMicroseconds(_latencies[Math.Max(0, (int)Math.Ceiling(share * _latencies.Count) - 1)]);
-    }
-
-    /// <inheritdoc/>
-    public override string ToString() =>
-        $"p50 {Percentile(0.5).TotalMilliseconds:F2} ms, p99 {Percentile(0.99).TotalMilliseconds:F2} ms, "
-        + $"p99.9 {Percentile(0.999).TotalMilliseconds:F2} ms of {Answered} requests, {Failed} failed";
-}
-
 /// <summary>A node's clock, some time after clocks were last changed.</summary>
 /// <param name="Node">The node.</param>
 /// <param name="Shows">The reading, in microseconds since the epoch, taken at the same instant on all nodes.</param>
@@ -332,7 +158,7 @@ public sealed record ClockSeen(NodeId Node, long Shows, ClockVerdict Verdict);
 /// <summary>A listing of a bucket's keys that was reported as complete.</summary>
 /// <param name="Bucket">The bucket.</param>
 /// <param name="Began">The time of the request, in virtual microseconds.</param>
-/// <param name="Ended">The time at which the last page arrived. </param>
+/// <param name="Ended">The time at which the last page arrived.</param>
 /// <param name="Names">The key names.</param>
 public sealed record ListSeen(string Bucket, long Began, long Ended, IReadOnlySet<string> Names);
 

@@ -10,10 +10,9 @@ namespace Dynamo.Simulation;
 /// </remarks>
 internal sealed class LinkedClusters
 {
-    private const long Second = 1_000_000, LivenessLimit = 240 * Second, SafetyLimit = 3_600 * Second;
     private const int MaxLinkDelay = 80_000;
-    private readonly Simulator _here, _there;
-    private readonly FaultInjector _faultsHere, _faultsThere;
+    private readonly Simulator _local, _remote;
+    private readonly FaultInjector _localFaults, _remoteFaults;
     private readonly LinkedWorkload _workload;
     private readonly Prng _random;
     private bool _hasHealed;
@@ -25,13 +24,13 @@ internal sealed class LinkedClusters
         var other = SimulationEnvironment.Draw(environment.Seed ^ 0x07E2, environment.Profile) with { Troubles = environment.Troubles };
         // Both clusters have the same kinds of faults, but different timings.
         other = other with { Settings = other.Settings with { MaxClockSkew = environment.Settings.MaxClockSkew }, Faults = environment.Faults };
-        _there = new Simulator(other with { Newcomers = environment.Newcomers }, mutant, trace, "w") { LinkDelay = delay };
-        _here = new Simulator(environment, mutant, trace) { LinkDelay = delay, Linked = _there };
-        (_faultsHere, _faultsThere) = (new FaultInjector(_here), new FaultInjector(_there));
-        _workload = new LinkedWorkload(_here, _there);
+        _remote = new Simulator(other with { Newcomers = environment.Newcomers }, mutant, trace, "w") { LinkDelay = delay };
+        _local = new Simulator(environment, mutant, trace) { LinkDelay = delay, Linked = _remote };
+        (_localFaults, _remoteFaults) = (new FaultInjector(_local), new FaultInjector(_remote));
+        _workload = new LinkedWorkload(_local, _remote);
     }
 
-    private IEnumerable<Simulator> Both => [_here, _there];
+    private IEnumerable<Simulator> Clusters => [_local, _remote];
 
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
@@ -40,86 +39,73 @@ internal sealed class LinkedClusters
             foreach (var line in environment.Describe()) output.WriteLine(line);
         var trace = new Trace(output);
         var run = new LinkedClusters(environment, mutant, trace);
-        var notLive = run.RunPhases();
+        var livenessViolation = run.RunPhases();
         return new SimulationReport
         {
             Environment = environment,
-            NotLive = notLive,
-            Verdict = notLive is null ? run._workload.Verify() : new Verdict(),
+            NotLive = livenessViolation,
+            Verdict = livenessViolation is null ? run._workload.Verify() : new Verdict(),
             Acknowledged = run._workload.History.Operations.Count(static o => o.IsAcknowledgedWrite),
-            SiblingsMax = run.Both.Max(static side => side.Recorder.History.SiblingsSeen),
-            HintsLeft = run.Both.Sum(static side => side.HintsLeft),
-            VirtualTime = TimeSpan.FromMicroseconds(run._here.Now),
+            SiblingsMax = run.Clusters.Max(static cluster => cluster.Recorder.History.SiblingsSeen),
+            HintsLeft = run.Clusters.Sum(static cluster => cluster.HintsLeft),
+            VirtualTime = TimeSpan.FromMicroseconds(run._local.Now),
             WallTime = clock.Elapsed,
-            Events = run._here.Events,
+            Events = run._local.Events,
             Hash = trace.Hash,
         };
     }
 
     private string? RunPhases()
     {
-        foreach (var side in Both) side.StartAll();
-        _here.Run(Second);
+        foreach (var cluster in Clusters) cluster.StartAll();
+        _local.Run(Second);
         _workload.Prepare();
-        _here.Run(3 * Second);
-        var (number, linksHere, linksThere) = (_random.Next() | 1, false, false);
-        if (!RunUntil(() => (linksHere |= Link(_here, _there, "west", number)) & (linksThere |= Link(_there, _here, "east", number))))
+        _local.Run(3 * Second);
+        var (number, isLinkedLocally, isLinkedRemotely) = (_random.Next() | 1, false, false);
+        if (!_local.Poll(() => (isLinkedLocally |= Link(_local, _remote, "west", number)) & (isLinkedRemotely |= Link(_remote, _local, "east", number))))
             return "The clusters could not be linked.";
         // Wait until every node knows of the link, as the CLI command does.
-        if (!RunUntil(() => Both.All(static side => side.Nodes.All(static node => node.Machine?.View?.Rings?.AnyLink is not null))))
-            return "Not every node has heard of the link.";
-        _faultsHere.Start();
-        _faultsThere.Start();
+        if (!_local.Poll(() => Clusters.All(static cluster => cluster.Nodes.All(static node => node.Machine?.View?.Rings?.AnyLink is not null))))
+            return "Not every node has learned of the link.";
+        _localFaults.Start();
+        _remoteFaults.Start();
         ScheduleCut();
         _workload.Start();
-        if (!_here.Run(SafetyLimit, () => _workload.IsOver)) return "Clients are still waiting for a response after an hour.";
+        if (!_local.Run(SafetyLimit, () => _workload.IsOver)) return "Clients are still waiting for a response after an hour.";
         _hasHealed = true;
-        foreach (var side in Both) side.LinkCutUntil = 0;
-        _faultsHere.HealAll();
-        _faultsThere.HealAll();
-        _here.Run((10 * Second) + (long)_here.Environment.LongDelay.TotalMicroseconds);
-        if (!RunUntil(() => _faultsHere.MembershipChangesDone && _faultsThere.MembershipChangesDone && Both.All(static side => side.HasOneRing),
-                () => Both.Sum(static side => side.TransfersLeft)))
-            return $"A ring is not settled after everything healed: {_here.DescribeRings()} | {_there.DescribeRings()}.";
-        if (!RunUntil(() => Both.All(static side => side.IsQuiescent), () => Both.Sum(static side => side.HintsLeft)))
-            return $"{Both.Sum(static side => side.HintsLeft)} hints and {Both.Sum(static side => side.RequestsLeft)} requests are left after everything healed.";
+        foreach (var cluster in Clusters) cluster.LinkCutUntil = 0;
+        _localFaults.HealAll();
+        _remoteFaults.HealAll();
+        _local.Run((10 * Second) + (long)_local.Environment.LongDelay.TotalMicroseconds);
+        if (!_local.Poll(() => _localFaults.MembershipChangesDone && _remoteFaults.MembershipChangesDone && Clusters.All(static cluster => cluster.HasOneRing),
+                () => Clusters.Sum(static cluster => cluster.TransfersLeft)))
+            return $"A ring is not settled after everything healed: {_local.DescribeRings()} | {_remote.DescribeRings()}.";
+        if (!_local.Poll(() => Clusters.All(static cluster => cluster.IsQuiescent), () => Clusters.Sum(static cluster => cluster.HintsLeft)))
+            return $"{Clusters.Sum(static cluster => cluster.HintsLeft)} hints and {Clusters.Sum(static cluster => cluster.RequestsLeft)} requests are left after everything healed.";
         // The second pass lets the last delayed messages arrive when no tombstone is left to suppress them.
         for (var pass = 0; pass < 2; pass++)
         {
-            if (pass > 0) _here.Run(Simulator.MaxDuplicateDelay);
-            if (!RunUntil(() => _workload.Differing == 0 && _workload.Tombstones == 0, () => _workload.Differing + _workload.Tombstones))
-                return $"{_workload.Differing} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
+            if (pass > 0) _local.Run(Simulator.MaxDuplicateDelay);
+            if (!_local.Poll(() => _workload.DivergedKeys == 0 && _workload.Tombstones == 0, () => _workload.DivergedKeys + _workload.Tombstones))
+                return $"{_workload.DivergedKeys} keys differ and {_workload.Tombstones} tombstones are left after everything healed: {_workload.DescribeDifference()}";
         }
 
-        _workload.ReadOnce();
+        _workload.RunFinalReads();
         return null;
     }
 
-    private static bool Link(Simulator side, Simulator with, string name, ulong number) => side.ClientTargets is { Count: > 0 } nodes && side.Change(
-        nodes[0], at => new MembershipChange.Link(new ClusterLink(name, with.ClusterId, number, ""), new ChangeOrigin(nodes[0].Name, "simulated", at)),
+    private static bool Link(Simulator cluster, Simulator remote, string name, ulong number) => cluster.ClientTargets is { Count: > 0 } nodes && cluster.Change(
+        nodes[0], at => new MembershipChange.Link(new ClusterLink(name, remote.ClusterId, number, ""), new ChangeOrigin(nodes[0].Name, "simulated", at)),
         force: false).Length == 0;
 
-    private void ScheduleCut() => _here.After(1 + _random.Below((int)(8 * Second)), () =>
+    private void ScheduleCut() => _local.After(1 + _random.Below((int)(8 * Second)), () =>
     {
         if (_hasHealed) return;
-        var until = _here.Now + _random.Below((int)(12 * Second));
+        var until = _local.Now + _random.Below((int)(12 * Second));
         var direction = _random.Below(3);
-        if (direction != 1) _here.LinkCutUntil = until;
-        if (direction != 2) _there.LinkCutUntil = until;
-        if (_here.Trace.Tells) _here.Trace.WriteLine(_here.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
+        if (direction != 1) _local.LinkCutUntil = until;
+        if (direction != 2) _remote.LinkCutUntil = until;
+        if (_local.Trace.Tells) _local.Trace.WriteLine(_local.Now, "", $"the link is cut {(direction == 0 ? "both ways" : "one way")} until {until / 1e6:F3}");
         ScheduleCut();
     });
-
-    private bool RunUntil(Func<bool> condition, Func<int>? left = null)
-    {
-        var minLeft = int.MaxValue;
-        for (var passed = 0L; passed < LivenessLimit; passed += Second / 2)
-        {
-            if (condition()) return true;
-            if (left?.Invoke() is { } now && now < minLeft) (minLeft, passed) = (now, 0);
-            _here.Run(Second / 2);
-        }
-
-        return condition();
-    }
 }

@@ -5,7 +5,8 @@ namespace Dynamo.Simulation;
 /// <content>Cross-cluster replication: a linked cluster that shares this one's virtual time.</content>
 internal sealed partial class Simulator
 {
-    private Simulator? _linked;
+    // _linked is set in the cluster that drives the event loop of both, and _linkedFrom in the other one.
+    private Simulator? _linked, _linkedFrom;
 
     /// <summary>The other cluster; null for none.</summary>
     public Simulator? Linked
@@ -14,7 +15,7 @@ internal sealed partial class Simulator
         init
         {
             _linked = value;
-            if (value is not null) value._other = this;
+            if (value is not null) value._linkedFrom = this;
         }
     }
 
@@ -27,9 +28,7 @@ internal sealed partial class Simulator
     /// <summary>The minimum latency to the other cluster, in microseconds.</summary>
     public long LinkDelay { get; init; }
 
-    private Simulator? _other;
-
-    private Simulator? Neighbour => _linked ?? _other;
+    private Simulator? RemoteSide => _linked ?? _linkedFrom;
 
     private void SetTime(long now)
     {
@@ -39,15 +38,15 @@ internal sealed partial class Simulator
 
     private void SendToRemoteCluster(SimulatedNode node, NodeId to, Message message)
     {
-        if (Neighbour is not { } neighbour || node.Machine?.Membership.State.Link is not { } link || LinkCutUntil > Now) return;
-        if ((_mutant is null ? message : _mutant.OnRemoteSend(node.Name, message)) is not { } crossing) return;
-        var bytes = _wire.Encode(crossing);
+        if (RemoteSide is not { } remote || node.Machine?.Membership.State.Link is not { } link || LinkCutUntil > Now) return;
+        if ((_mutant is null ? message : _mutant.OnRemoteSend(node.Name, message)) is not { } sent) return;
+        var bytes = _wire.Encode(sent);
         var delay = LinkDelay + _diskRandom.Below((int)(LinkDelay / 2) + 1000);
         var (id, from, receiver) = (link.Id, node.Name, RemoteCluster.UnqualifiedNameOf(to));
-        neighbour.After(delay, () => neighbour.ReceiveFromRemoteCluster(id, from, receiver, bytes));
+        remote.After(delay, () => remote.ReceiveFromRemoteCluster(id, from, receiver, bytes));
         // Simulates a reconnect, after which unacknowledged messages are sent again.
-        if (_diskRandom.Chance(crossing is ForwardMerge ? 0.15 : 0.01))
-            neighbour.After(delay + _diskRandom.Below((int)MaxDuplicateDelay), () => neighbour.ReceiveFromRemoteCluster(id, from, receiver, bytes));
+        if (_diskRandom.Chance(sent is ForwardMerge ? 0.15 : 0.01))
+            remote.After(delay + _diskRandom.Below((int)MaxDuplicateDelay), () => remote.ReceiveFromRemoteCluster(id, from, receiver, bytes));
     }
 
     /// <summary>Returns the status of a node's replication barrier, or null if the node is down.</summary>

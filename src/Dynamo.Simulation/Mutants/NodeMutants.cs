@@ -78,7 +78,7 @@ internal sealed class WriteTwice(Prng random) : Mutant
 
 internal sealed class EarlyAcknowledgement : Mutant
 {
-    public override bool ReportsEarly => true;
+    public override bool ReportsDurableEarly => true;
 }
 
 internal sealed class ShowUnsynced : Mutant
@@ -153,7 +153,7 @@ internal sealed class ForgetTombstone : Mutant
 
 internal sealed class ReplaceNotMerge : Mutant
 {
-    // Seen from the disk: of a merge of two, only what the row did not have before is kept.
+    // Removes the previously stored siblings from a merged record, as an overwrite would.
     public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) =>
         [.. changes.Select(change => change is StoreChange.PutRecord put ? Replace(disk, put) : change)];
 
@@ -174,7 +174,7 @@ internal sealed class LoseWrite(Prng random) : Mutant
         random.Chance(0.02) ? [] : changes;
 }
 
-internal sealed class ServeDamaged : Mutant
+internal sealed class ServeCorruptRows : Mutant
 {
     private static readonly Dot UnknownDot = new(new ReplicaId(new NodeId("n0"), 1), 1);
 
@@ -229,7 +229,7 @@ internal sealed class MisdeliverHint : Mutant
             : message is ReplicaPutReply { Id.IsHandoff: true } ? [(to, from, message)] : [(from, to, message)];
 }
 
-internal sealed class SkipExchange : Mutant
+internal sealed class SkipAntiEntropy : Mutant
 {
     // Behaves as if the Merkle trees always matched.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
@@ -245,17 +245,17 @@ internal sealed class ReapOverObjections : Mutant
 internal sealed class FakeFence : Mutant
 {
     private readonly HashSet<RequestId> _fenceRequests = [];
-    private long _number;
+    private long _reportedFence;
 
     // Each reply reports a much higher fence than the last, which no node has reached.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         if (message is ReapAsk { Stage: ReapStage.Fence } ask) _fenceRequests.Add(ask.Id);
-        return [(from, to, message is ReapReply reply && _fenceRequests.Contains(reply.Id) ? reply with { Number = _number += 1000 } : message)];
+        return [(from, to, message is ReapReply reply && _fenceRequests.Contains(reply.Id) ? reply with { Number = _reportedFence += 1000 } : message)];
     }
 }
 
-internal sealed class RestoreAll : Mutant
+internal sealed class RestoreUnfiltered : Mutant
 {
     // Erases the record of what was reaped, so backups are restored unfiltered.
     public override IReadOnlyList<StoreChange> OnWrite(SimulatedDisk disk, IReadOnlyList<StoreChange> changes) => [.. changes.Select(Forget)];
@@ -276,7 +276,7 @@ internal sealed class ForgetMembership : Mutant
         [.. changes.Where(static change => change is not StoreChange.PutCell { Name: Membership.Cell })];
 }
 
-internal sealed class SkipComparison : Mutant
+internal sealed class SkipPropertyComparison : Mutant
 {
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         message is PropertyDigests or GossipDigest { ClusterId.Length: > 0 } ? [] : [(from, to, message)];
@@ -301,14 +301,14 @@ internal sealed class FakeRingSwitch : Mutant
 
 internal sealed class LoseCommit : Mutant
 {
-    private NodeId _forgetful;
+    private NodeId _faultyNode;
 
     // The first node to gossip a commit always omits its latest one.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
     {
         if (message is not MembershipState { History: { Commits.IsEmpty: false } history } state) return [(from, to, message)];
-        if (_forgetful.IsNone) _forgetful = from;
-        if (from != _forgetful) return [(from, to, message)];
+        if (_faultyNode.IsNone) _faultyNode = from;
+        if (from != _faultyNode) return [(from, to, message)];
         var reduced = MembershipHistory.Of(history.Founding);
         foreach (var commit in history.Commits[..^1]) reduced = reduced.Add(commit);
         return [(from, to, state with { History = reduced })];

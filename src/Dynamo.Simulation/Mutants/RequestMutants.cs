@@ -2,7 +2,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-internal sealed class HandOverPuts : Mutant
+internal sealed class ForwardPutsToOwners : Mutant
 {
     // Selects the protocol level at which nodes cannot request dots from owners, and forward puts instead.
     public override NodeSettings OnSettings(NodeSettings settings) => settings with { FormatLevel = VersionAsk.Level - 1 };
@@ -31,7 +31,7 @@ internal sealed class CountTwice(Prng random) : Mutant
 
 internal sealed class ForwardIncrementTwice : Mutant
 {
-    private readonly Dictionary<(NodeId Asker, RequestId Id), ForwardIncrement> _asked = [];
+    private readonly Dictionary<(NodeId Requester, RequestId Id), ForwardIncrement> _ticketRequests = [];
 
     // Requests two tickets, and forwards the increment for each.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
@@ -39,10 +39,10 @@ internal sealed class ForwardIncrementTwice : Mutant
         switch (message)
         {
             case ForwardIncrement { Ticket: 0 } ticketRequest:
-                _asked[(from, ticketRequest.Id)] = ticketRequest;
+                _ticketRequests[(from, ticketRequest.Id)] = ticketRequest;
                 return [(from, to, message), (from, to, message)];
-            case IncrementTicket given when _asked.TryGetValue((to, given.Id), out var asked):
-                return [(to, from, asked with { Ticket = given.Ticket })];
+            case IncrementTicket given when _ticketRequests.TryGetValue((to, given.Id), out var request):
+                return [(to, from, request with { Ticket = given.Ticket })];
             default:
                 return [(from, to, message)];
         }
@@ -122,15 +122,15 @@ internal sealed class DiscardExpiredEarly : Mutant
 
     // Otherwise nodes would detect the excess clock skew and discard nothing.
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, BelieveClocks.Believed(message))];
+        [(from, to, TrustAllClocks.WithoutSkew(message))];
 }
 
-internal sealed class BelieveClocks : Mutant
+internal sealed class TrustAllClocks : Mutant
 {
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, Believed(message))];
+        [(from, to, WithoutSkew(message))];
 
-    internal static Message Believed(Message message) => message is ClockIs clock ? clock with { Shown = clock.Asked } : message;
+    internal static Message WithoutSkew(Message message) => message is ClockIs clock ? clock with { Shown = clock.Asked } : message;
 }
 
 internal sealed class ForgetExpired : Mutant
@@ -145,9 +145,9 @@ internal sealed class ForgetExpired : Mutant
 internal sealed class ExpireNever : Mutant
 {
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPut put ? put with { Record = Retimed(put.Record, static _ => 0) } : message)];
+        [(from, to, message is ReplicaPut put ? put with { Record = WithExpiry(put.Record, static _ => 0) } : message)];
 
-    internal static Record Retimed(Record record, Func<long, long> time) => Record.TryCreate(
+    internal static Record WithExpiry(Record record, Func<long, long> time) => Record.TryCreate(
         record.Clock, [.. record.Siblings.Select(s => s.ExpiresAt == 0 ? s : s with { ExpiresAt = time(s.ExpiresAt) })], out var retimed)
         ? retimed
         : record;
@@ -156,7 +156,7 @@ internal sealed class ExpireNever : Mutant
 internal sealed class ExpireByArrival : Mutant
 {
     public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        [(from, to, message is ReplicaPut put ? put with { Record = ExpireNever.Retimed(put.Record, static at => at + 1_000) } : message)];
+        [(from, to, message is ReplicaPut put ? put with { Record = ExpireNever.WithExpiry(put.Record, static at => at + 1_000) } : message)];
 }
 
 internal sealed class UncoverOlder : Mutant

@@ -17,7 +17,9 @@ namespace Dynamo.Simulation;
 internal sealed class CoordinationCost
 {
     private const int Partitions = 4096, KeysToRead = 2_000;
-    private const double MicrosecondsBetween = 50, LinkTail = 200, LongestStall = 30_000, StallProbability = 0.0005;
+    private const double MeanRequestInterval = 50, MeanExtraLatency = 200, LongestStall = 30_000, StallProbability = 0.0005;
+
+    // In milliseconds: mean and p99.9 of gets, then of puts; first server-driven, then client-driven.
     private static readonly double[] Published = [3.9, 68.9, 4.02, 68.5, 1.55, 30.4, 1.9, 30.4];
 
     public required ulong Seed { get; init; }
@@ -41,8 +43,8 @@ internal sealed class CoordinationCost
             Setting =
             [
                 $"{Nodes} nodes, (N, R, W) = (3, 2, 2), {Requests} requests, half gets and half puts, "
-                    + $"{1e6 / MicrosecondsBetween:0} a second.",
-                $"A link takes 1 ms and {LinkTail / 1000} ms more on average (exponential); "
+                    + $"{1e6 / MeanRequestInterval:0} a second.",
+                $"A link takes 1 ms and {MeanExtraLatency / 1000} ms more on average (exponential); "
                     + $"{StallProbability:P2} of messages are held up for up to {LongestStall / 1000} ms.",
                 "A node processes messages serially, in 20 microseconds each; a sync takes 0.5 to 1.5 ms and includes all queued writes.",
                 "The paper's client was linked into web servers, and its server-driven requests went through a load balancer; "
@@ -92,14 +94,14 @@ internal sealed class CoordinationCost
         for (var i = 0; i < KeysToRead; i++)
         {
             var key = Key.Of("carts", $"read{i}");
-            world.After((long)(i * MicrosecondsBetween), () => Put(world, world.OwnersOf(key)[0], key, null));
+            world.After((long)(i * MeanRequestInterval), () => Put(world, world.OwnersOf(key)[0], key, null));
         }
 
         world.Run();
         var at = 0.0;
         for (var i = 0; i < Requests; i++)
         {
-            at += RandomDistributions.Exponential(random, MicrosecondsBetween);
+            at += RandomDistributions.Exponential(random, MeanRequestInterval);
             var key = i % 2 == 0 ? Key.Of("carts", $"read{random.Below(KeysToRead)}") : Key.Of("carts", $"write{i}");
             var any = world.Nodes[random.Below(Nodes)];
             Action request = (i % 2, isClientDriven) switch
@@ -113,7 +115,7 @@ internal sealed class CoordinationCost
         }
 
         world.Run();
-        Invariant.Holds(gets.Count + puts.Count == Requests, "Every request is answered.");
+        Invariant.Holds(gets.Count + puts.Count == Requests, "Every request gets a response.");
         return [Mean(gets), P999(gets), Mean(puts), P999(puts)];
     }
 
@@ -140,7 +142,7 @@ internal sealed class CoordinationCost
 
     private static long Link(Prng random)
     {
-        var time = 1_000 + RandomDistributions.Exponential(random, LinkTail);
+        var time = 1_000 + RandomDistributions.Exponential(random, MeanExtraLatency);
         if (random.Chance(StallProbability)) time += random.Below((int)LongestStall);
         return (long)time;
     }

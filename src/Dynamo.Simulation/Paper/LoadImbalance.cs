@@ -41,15 +41,15 @@ internal sealed class LoadImbalance
     {
         var random = new Prng(Seed);
         var tokens = TokenRing.Generate(Nodes, Tokens, random);
-        var ring = Cluster.RingOf(Cluster.Founding(Nodes, Partitions));
+        var ring = BootstrapCache.RingOf(BootstrapCache.Founding(Nodes, Partitions));
         ImmutableArray<HalfHour> day = [.. Enumerable.Range(0, Windows).Select(i => Count(i, tokens, ring, random))];
         List<HalfHour> byLoad = [.. day.OrderBy(static h => h.Load).ThenBy(static h => h.Hour)];
         var (low, high) = (byLoad[..ExtremeWindows], byLoad[^ExtremeWindows..]);
         double Mean(List<HalfHour> hours, Func<HalfHour, double> of) => hours.Average(of);
-        var (oursLow, oursHigh) = (Mean(low, static h => h.Ours), Mean(high, static h => h.Ours));
-        var (theirsLow, theirsHigh) = (Mean(low, static h => h.Theirs), Mean(high, static h => h.Theirs));
+        var (strategy3Low, strategy3High) = (Mean(low, static h => h.Strategy3), Mean(high, static h => h.Strategy3));
+        var (strategy1Low, strategy1High) = (Mean(low, static h => h.Strategy1), Mean(high, static h => h.Strategy1));
         // Checks the paper's observation, and that our imbalance is no worse than its figures.
-        var holds = theirsLow > theirsHigh && oursLow > oursHigh && oursLow <= 0.20 && oursHigh <= 0.10;
+        var holds = strategy1Low > strategy1High && strategy3Low > strategy3High && strategy3Low <= 0.20 && strategy3High <= 0.10;
         return new PaperReport
         {
             Name = "fig6",
@@ -69,17 +69,17 @@ internal sealed class LoadImbalance
             Rows =
             [
                 .. day.Select(static h => ImmutableArray.Create(
-                    $"{h.Hour:F1}", $"{h.Load:F4}", $"{h.Keys}", $"{h.Requests}", $"{h.Theirs:F4}", $"{h.Ours:F4}")),
+                    $"{h.Hour:F1}", $"{h.Load:F4}", $"{h.Keys}", $"{h.Requests}", $"{h.Strategy1:F4}", $"{h.Strategy3:F4}")),
             ],
             Comparisons =
             [
-                new("out of balance at low load, strategy 1", "20 %", $"{theirsLow:P1}"),
-                new("out of balance at high load, strategy 1", "10 %", $"{theirsHigh:P1}"),
-                new("out of balance at low load, ours", "20 %", $"{oursLow:P1}"),
-                new("out of balance at high load, ours", "10 %", $"{oursHigh:P1}"),
+                new("out of balance at low load, strategy 1", "20 %", $"{strategy1Low:P1}"),
+                new("out of balance at high load, strategy 1", "10 %", $"{strategy1High:P1}"),
+                new("out of balance at low load, ours", "20 %", $"{strategy3Low:P1}"),
+                new("out of balance at high load, ours", "10 %", $"{strategy3High:P1}"),
             ],
-            Sentence = $"As in the paper low load is the less balanced; of our nodes {oursLow:P1} are out of balance then "
-                + $"and {oursHigh:P1} at high load, where the paper has 20 % and 10 % and random tokens under the same requests {theirsLow:P1} and {theirsHigh:P1}.",
+            Sentence = $"As in the paper low load is the less balanced; of our nodes {strategy3Low:P1} are out of balance then "
+                + $"and {strategy3High:P1} at high load, where the paper has 20 % and 10 % and random tokens under the same requests {strategy1Low:P1} and {strategy1High:P1}.",
             Holds = holds,
             Chart = new CurveChart(
                 "Nodes out of balance in the course of a day (figure 6)",
@@ -89,8 +89,8 @@ internal sealed class LoadImbalance
                     new("load (peak = full height)", SeriesStyle.Area, 5, [.. day.Select(static h => (h.Hour, h.Load * 0.4))]),
                     new("published, at low load", SeriesStyle.Broken, 3, [(0, 0.20), (24, 0.20)]),
                     new("published, at high load", SeriesStyle.Broken, 4, [(0, 0.10), (24, 0.10)]),
-                    new("strategy 1: random tokens", SeriesStyle.Line, 0, [.. day.Select(static h => (h.Hour, h.Theirs))]),
-                    new("strategy 3 (ours)", SeriesStyle.Line, 2, [.. day.Select(static h => (h.Hour, h.Ours))]),
+                    new("strategy 1: random tokens", SeriesStyle.Line, 0, [.. day.Select(static h => (h.Hour, h.Strategy1))]),
+                    new("strategy 3 (ours)", SeriesStyle.Line, 2, [.. day.Select(static h => (h.Hour, h.Strategy3))]),
                 ]),
         };
     }
@@ -100,7 +100,7 @@ internal sealed class LoadImbalance
         var hour = (window + 0.5) / 2;
         var load = MinLoad + ((1 - MinLoad) * (1 - Math.Cos(2 * Math.PI * hour / 24)) / 2);
         var keys = (int)Math.Round(KeysAtPeak * load);
-        var (theirs, ours) = (new long[Nodes], new long[Nodes]);
+        var (strategy1, strategy3) = (new long[Nodes], new long[Nodes]);
         var sum = 0L;
         Span<int> list = stackalloc int[N];
         Span<byte> name = stackalloc byte[16];
@@ -110,11 +110,11 @@ internal sealed class LoadImbalance
             Key.TryCreate("carts", name[..length], out var key, out _);
             var requests = Popularity(random);
             sum += requests;
-            foreach (var node in list[..tokens.PreferenceList(key.Position, list)]) theirs[node] += requests;
-            foreach (var node in list[..ring.PreferenceList(ring.PartitionOf(key), list)]) ours[node] += requests;
+            foreach (var node in list[..tokens.PreferenceList(key.Position, list)]) strategy1[node] += requests;
+            foreach (var node in list[..ring.PreferenceList(ring.PartitionOf(key), list)]) strategy3[node] += requests;
         }
 
-        return new HalfHour(hour, load, keys, sum, OutOfBalance(theirs), OutOfBalance(ours));
+        return new HalfHour(hour, load, keys, sum, OutOfBalance(strategy1), OutOfBalance(strategy3));
     }
 
     // P(n >= x) = 1/x^2, truncated: most keys are requested once, and a few very often.
@@ -126,5 +126,5 @@ internal sealed class LoadImbalance
         return load.Count(requests => Math.Abs(requests - mean) > Threshold * mean) / (double)load.Length;
     }
 
-    private sealed record HalfHour(double Hour, double Load, int Keys, long Requests, double Theirs, double Ours);
+    private sealed record HalfHour(double Hour, double Load, int Keys, long Requests, double Strategy1, double Strategy3);
 }

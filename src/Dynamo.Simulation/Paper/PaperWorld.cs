@@ -6,17 +6,15 @@ namespace Dynamo.Simulation;
 /// <summary>A fault-free cluster of real coordinators and replicas under virtual time.</summary>
 /// <remarks>
 /// <code>
-///   client -- link --> Coordinator --+-- link --> Replica -- sync --> disk        of each node; a node's
-///   client at its own end: Send -----+            (one per partition)             messages to itself are instant
+///   client -- network --> Coordinator --+-- network --> Replica (one per partition) -- sync --> disk
+///   client that coordinates its gets ---+
 /// </code>
+/// A node's messages to itself have no latency.
 /// Unlike <see cref="Simulator"/>, it has no failure detection, gossip or maintenance. Latency experiments instead need
 /// 200 nodes, a latency per message type, and client-driven coordination.
 /// </remarks>
 internal sealed class PaperWorld
 {
-    // The wall-clock time at virtual time 0, so that timestamps are realistic.
-    private const long Epoch = 1_700_000_000_000_000;
-
     private readonly PriorityQueue<Action, (long At, long Order)> _events = new();
     private readonly SortedDictionary<NodeId, PaperNode> _nodes = [];
     private readonly SortedDictionary<NodeId, Action<NodeId, Message>> _clients = [];
@@ -32,8 +30,8 @@ internal sealed class PaperWorld
     public PaperWorld(int nodes, int partitions, PaperTiming timing, ulong seed, NodeSettings settings, int buffer = 0)
     {
         _timing = timing;
-        var founding = Cluster.Founding(nodes, partitions);
-        Ring = Cluster.RingOf(founding);
+        var founding = BootstrapCache.Founding(nodes, partitions);
+        Ring = BootstrapCache.RingOf(founding);
         Contexts = ContextCodec.For(founding);
         var entropy = new Prng(seed);
         foreach (var member in Ring.Members)
@@ -45,7 +43,7 @@ internal sealed class PaperWorld
         }
 
         Nodes = [.. _nodes.Keys];
-        Begin();
+        StartReplicas();
     }
 
     public Ring Ring { get; }
@@ -111,7 +109,7 @@ internal sealed class PaperWorld
         else Deliver(to, time, node => Receive(node, from, message));
     }
 
-    private void Begin()
+    private void StartReplicas()
     {
         for (var index = 0; index < Ring.PartitionCount; index++)
         {
@@ -144,7 +142,7 @@ internal sealed class PaperWorld
     private void Step(PaperNode node, Action<PaperNode> input)
     {
         input(node);
-        while (node.ToItself.TryDequeue(out var own)) Receive(node, node.Name, own);
+        while (node.LocalMessages.TryDequeue(out var own)) Receive(node, node.Name, own);
         node.Coordinator.CheckInvariants();
         if (node.Coordinator.Deadline is var deadline && (deadline == Instant.Never || deadline >= node.WakeAt)) return;
         node.WakeAt = deadline;
@@ -182,7 +180,7 @@ internal sealed class PaperWorld
             switch (effect)
             {
                 case Effect.Send send when send.To == node.Name:
-                    node.ToItself.Enqueue(send.Message);
+                    node.LocalMessages.Enqueue(send.Message);
                     break;
                 case Effect.Send send:
                     Send(node.Name, send.To, send.Message);
@@ -211,130 +209,12 @@ internal sealed class PaperWorld
             {
                 Step(node, n =>
                 {
-                    var (replica, id) = n.Writer(write.Id);
+                    var (replica, id) = n.TakeWriter(write.Id);
                     replica.OnWritten(id, result, _effects);
                     ApplyEffects(n, replica);
                 });
             }
         });
-    }
-}
-
-/// <summary>One node of a <see cref="PaperWorld"/>: its coordinator, its replicas and its disk.</summary>
-internal sealed class PaperNode
-{
-    private readonly SortedDictionary<PartitionId, Replica> _replicas = [];
-    private readonly Dictionary<WriteId, (Replica Replica, WriteId Id)> _writers = [];
-    private readonly NodeSettings _settings;
-    private readonly Prng _entropy;
-    private ulong _nextWrite;
-
-    public PaperNode(ClusterView view, NodeSettings settings, ContextCodec contexts, ulong entropy, int buffer)
-    {
-        View = view;
-        _settings = settings;
-        Disk = new SimulatedDisk(null) { BufferWrites = buffer };
-        _entropy = new Prng(entropy);
-        Coordinator = new Coordinator(Name, settings, contexts, _entropy.Next());
-    }
-
-    public ClusterView View { get; }
-
-    public NodeId Name => View.Self;
-
-    public Coordinator Coordinator { get; }
-
-    public SimulatedDisk Disk { get; }
-
-    /// <summary>The response callbacks of pending requests.</summary>
-    public Dictionary<RequestId, Action<Outcome>> Waiting { get; } = [];
-
-    /// <summary>The unprocessed messages that the node sent to itself.</summary>
-    public Queue<Message> ToItself { get; } = new();
-
-    /// <summary>The time of the next scheduled wake-up.</summary>
-    public Instant WakeAt { get; set; } = Instant.Never;
-
-    /// <summary>The time at which the node will have processed all messages received so far.</summary>
-    public long FreeAt { get; set; }
-
-    public Replica ReplicaOf(PartitionId partition)
-    {
-        if (_replicas.TryGetValue(partition, out var replica)) return replica;
-        replica = new Replica(Name, partition, Disk, _settings, _entropy.Next());
-        replica.OnView(View);
-        _replicas.Add(partition, replica);
-        return replica;
-    }
-
-    /// <summary>Queues a replica's write on the disk under an id that is unique within the node.</summary>
-    public void Write(Replica replica, Effect.Write write)
-    {
-        var id = new WriteId(++_nextWrite);
-        _writers.Add(id, (replica, write.Id));
-        Disk.Enqueue(id, write.Changes);
-    }
-
-    /// <summary>Removes and returns the replica that issued a write, and the replica's own id for it.</summary>
-    public (Replica Replica, WriteId Id) Writer(WriteId id)
-    {
-        _writers.Remove(id, out var writer);
-        return writer;
-    }
-}
-
-/// <summary>A ring-aware client that coordinates its own gets with the nodes' state machine.</summary>
-internal sealed class PaperClient
-{
-    private readonly PaperWorld _world;
-    private readonly ClusterView _view;
-    private readonly NodeId _name;
-    private readonly ReadQuorum _quorum;
-    private readonly Dictionary<RequestId, (GetCoordinator Get, long Began, List<long> Latencies)> _inFlight = [];
-    private readonly Effects _effects = new();
-    private ulong _nextId;
-
-    /// <summary>Creates a client. Its name must differ from every node's.</summary>
-    public PaperClient(PaperWorld world, NodeId name)
-    {
-        _world = world;
-        _name = name;
-        _view = world.ViewOf(name);
-        _quorum = ReadQuorum.Resolve(BucketProperties.Standard, GetOptions.None, world.Nodes.Length, out _);
-        world.Join(name, OnMessage);
-    }
-
-    /// <summary>Reads a key, and adds the latency in microseconds to <paramref name="latencies"/>.</summary>
-    public void Get(Key key, List<long> latencies)
-    {
-        var id = new RequestId(++_nextId);
-        var settings = NodeSettings.Standard;
-        var targets = ReplicaTargets.Choose(_view, _view.Ring.PartitionOf(key), _quorum.N);
-        var get = new GetCoordinator(
-            id, key, _quorum, lastWriteWins: false, targets, self: default, _world.Time, settings.RequestTimeout, settings.ReplicaTimeout);
-        _inFlight.Add(id, (get, _world.Now, latencies));
-        get.Start(_effects);
-        ApplyEffects();
-    }
-
-    // No message is ever lost here, so timeouts are not needed.
-    private void OnMessage(NodeId from, Message message)
-    {
-        if (message is not ReplicaGetReply reply || !_inFlight.TryGetValue(reply.Id, out var open)) return;
-        var wasAnswered = open.Get.Result is not null;
-        open.Get.OnReply(from, reply, _effects);
-        ApplyEffects();
-        if (open.Get.IsFinished) _inFlight.Remove(reply.Id);
-        if (wasAnswered || open.Get.Result is not { } result) return;
-        Invariant.Holds(result is { Failure: null, Merged.Siblings.Length: > 0 }, "A written key is found.");
-        open.Latencies.Add(_world.Now - open.Began);
-    }
-
-    private void ApplyEffects()
-    {
-        foreach (var effect in _effects.List)
-            if (effect is Effect.Send send) _world.Send(_name, send.To, send.Message);
-        _effects.Clear();
     }
 }
 

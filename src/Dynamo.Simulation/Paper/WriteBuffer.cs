@@ -34,10 +34,10 @@ internal sealed class WriteBuffer
 
     public PaperReport Run()
     {
-        double[][] tails = [.. Modes.Select(Day)];
+        double[][] tails = [.. Modes.Select(MeasureDay)];
         // The four busiest hours, centered on noon.
         double AtPeak(int mode) => tails[mode][10..14].Average();
-        var (one, none) = (AtPeak(0) / AtPeak(1), AtPeak(0) / AtPeak(2));
+        var (speedupDw1, speedupDw0) = (AtPeak(0) / AtPeak(1), AtPeak(0) / AtPeak(2));
         string Range(int mode) => $"{tails[mode].Min():F0} to {tails[mode].Max():F0}";
         return new PaperReport
         {
@@ -64,12 +64,12 @@ internal sealed class WriteBuffer
                 new("p99.9 of writes over the day, unbuffered, ms", "140 to 190", Range(0)),
                 new("p99.9 of writes over the day, buffered, dw = 1, ms", "55 to 90", Range(1)),
                 new("p99.9 of writes over the day, buffered, dw = 0, ms", "55 to 90", $"{tails[2].Min():F1} to {tails[2].Max():F1}"),
-                new("times faster at the peak, dw = 1", "up to 5", $"{one:F1}"),
-                new("times faster at the peak, dw = 0", "up to 5", $"{none:F0}"),
+                new("times faster at the peak, dw = 1", "up to 5", $"{speedupDw1:F1}"),
+                new("times faster at the peak, dw = 0", "up to 5", $"{speedupDw0:F0}"),
             ],
-            Sentence = $"At the peak the buffer lowers p99.9 of writes {one:F1} times with one durable copy waited for "
-                + $"and {none:F0} times with none; the paper has up to 5 times.",
-            Holds = one > 2 && none > one,
+            Sentence = $"At the peak the buffer lowers p99.9 of writes {speedupDw1:F1} times with one durable copy waited for "
+                + $"and {speedupDw0:F0} times with none; the paper has up to 5 times.",
+            Holds = speedupDw1 > 2 && speedupDw0 > speedupDw1,
             Chart = Chart(tails),
         };
     }
@@ -96,7 +96,7 @@ internal sealed class WriteBuffer
         MinLoad + ((1 - MinLoad) * (1 - Math.Cos(2 * Math.PI * (hour + 0.5) / Hours)) / 2);
 
     // Returns each hour's p99.9 in milliseconds. The cluster drains between hours.
-    private double[] Day(Mode mode)
+    private double[] MeasureDay(Mode mode)
     {
         var random = new Prng(Seed);
         var times = new Prng(random.Next());
@@ -105,12 +105,12 @@ internal sealed class WriteBuffer
             random.Next(), NodeSettings.Standard, mode.Buffer);
         // Warm up: every replica needs its first lease before its buffer may acknowledge writes.
         for (var i = 0; i < Partitions * 10; i++)
-            foreach (var owner in world.OwnersOf(KeyOf($"first{i}"))) Put(world, owner, $"first{i}", mode.Durable, null);
+            foreach (var owner in world.OwnersOf(KeyOf($"first{i}"))) Put(world, owner, $"first{i}", mode.DW, null);
         world.Run();
-        return [.. Enumerable.Range(0, Hours).Select(hour => Hour(world, random, hour, mode))];
+        return [.. Enumerable.Range(0, Hours).Select(hour => MeasureHour(world, random, hour, mode))];
     }
 
-    private double Hour(PaperWorld world, Prng random, int hour, Mode mode)
+    private double MeasureHour(PaperWorld world, Prng random, int hour, Mode mode)
     {
         var latencies = new List<long>();
         var at = 0.0;
@@ -119,7 +119,7 @@ internal sealed class WriteBuffer
             at += RandomDistributions.Exponential(random, 1e6 / (PeakPerSecond * Load(hour)));
             var name = $"{hour}.{i}";
             var any = world.Nodes[random.Below(Nodes)];
-            world.After((long)at, () => Put(world, any, name, mode.Durable, latencies));
+            world.After((long)at, () => Put(world, any, name, mode.DW, latencies));
         }
 
         world.Run();
@@ -147,5 +147,5 @@ internal sealed class WriteBuffer
         return random.Chance(StallProbability) ? time + MinStall + random.Below(StallSpread) : time;
     }
 
-    private sealed record Mode(int Buffer, int Durable);
+    private sealed record Mode(int Buffer, int DW);
 }

@@ -48,8 +48,8 @@ internal sealed class CounterWorkload
 
     private void NextOperation(string client, Key key)
     {
-        var at = _begun[key];
-        if (at >= MaxIncrements) return;
+        var earlierIncrements = _begun[key];
+        if (earlierIncrements >= MaxIncrements) return;
         var candidates = _simulator.ClientTargets;
         if (candidates.Count == 0)
         {
@@ -58,26 +58,26 @@ internal sealed class CounterWorkload
         }
 
         var node = candidates[_random.Below(candidates.Count)];
-        var reads = _random.Chance(0.3);
-        if (!reads) _begun[key]++;
-        var delta = reads ? 0 : IncrementDigits.Next(at, down: _random.Chance(0.3));
-        var options = reads ? PutOptions.None : RandomOptions();
+        var isRead = _random.Chance(0.3);
+        if (!isRead) _begun[key]++;
+        var delta = isRead ? 0 : IncrementDigits.Next(earlierIncrements, down: _random.Chance(0.3));
+        var options = isRead ? PutOptions.None : RandomOptions();
         var operation = new Operation
         {
             Id = _simulator.Recorder.History.Operations.Count + 1,
             Client = client,
-            Kind = reads ? OperationKind.Get : OperationKind.Increment,
+            Kind = isRead ? OperationKind.Get : OperationKind.Increment,
             Key = key,
             Began = _simulator.Now,
             Delta = delta,
-            Needed = reads ? 0 : Math.Min(options.W.Resolve(3), options.DW.Resolve(3)),
+            Needed = isRead ? 0 : Math.Min(options.W.Resolve(3), options.DW.Resolve(3)),
         };
         _simulator.Recorder.History.Add(operation);
         _inFlight++;
         if (_simulator.Trace.Tells)
             _simulator.Trace.WriteLine(
-                _simulator.Now, client, $"{operation.Id}: {(reads ? "get" : $"add {delta} to")} {key} at {node.Name}");
-        ClientRequest request = reads ? new GetRequest(key, GetOptions.None) : new IncrementRequest(key, delta, options);
+                _simulator.Now, client, $"{operation.Id}: {(isRead ? "get" : $"add {delta} to")} {key} at {node.Name}");
+        ClientRequest request = isRead ? new GetRequest(key, GetOptions.None) : new IncrementRequest(key, delta, options);
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
@@ -102,9 +102,5 @@ internal sealed class CounterWorkload
     }
 
     // Longer than in the other workloads, so that the few increments span the whole run.
-    private long ThinkTime()
-    {
-        var mean = 3 * (ulong)_simulator.Environment.Think.TotalMicroseconds;
-        return 1 + (long)(_random.Next() % (2 * mean));
-    }
+    private long ThinkTime() => _random.Delay(_simulator.Environment.Think * 6);
 }

@@ -11,7 +11,7 @@ internal sealed class IndexWorkload
     /// <summary>The names of the index fields for the put's id and for its color.</summary>
     public const string Number = "put_int", Colour = "colour_bin";
 
-    private const string Bucket = "orders", LatestBucket = "latest-orders";
+    private const string Bucket = "orders", LastWriteWinsBucket = "latest-orders";
     private const int Clients = 4, OperationsPerKey = 6, MaxResults = 1000;
     private static readonly string[] Colours = ["blue", "green", "red"];
     private readonly Simulator _simulator;
@@ -26,9 +26,9 @@ internal sealed class IndexWorkload
         _random = new Prng(simulator.Environment.Seed ^ 0x1D0E);
         for (var i = 0; i < simulator.Environment.Indexed; i++)
         {
-            var key = Key.Of(i % 4 == 3 ? LatestBucket : Bucket, $"k{i:00}");
+            var key = Key.Of(i % 4 == 3 ? LastWriteWinsBucket : Bucket, $"k{i:00}");
             _keys.Add(key);
-            simulator.Recorder.History.Of(key).LastWriteWins = key.Bucket == LatestBucket;
+            simulator.Recorder.History.Of(key).LastWriteWins = key.Bucket == LastWriteWinsBucket;
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class IndexWorkload
     /// <summary>Configures the last-write-wins bucket.</summary>
     public void Prepare()
     {
-        if (_keys.Count > 0) _simulator.SetProperties(_simulator.Nodes[0], LatestBucket, new BucketProperties { LastWriteWins = true });
+        if (_keys.Count > 0) _simulator.SetProperties(_simulator.Nodes[0], LastWriteWinsBucket, new BucketProperties { LastWriteWins = true });
     }
 
     public void Start()
@@ -56,12 +56,12 @@ internal sealed class IndexWorkload
     }
 
     /// <summary>Runs full-range queries on every member. Call it after healing.</summary>
-    public void ReadOnce()
+    public void RunFinalReads()
     {
         if (_keys.Count == 0) return;
         var left = 0;
         foreach (var node in _simulator.Members.ToList())
-            foreach (var bucket in (string[])[Bucket, LatestBucket])
+            foreach (var bucket in (string[])[Bucket, LastWriteWinsBucket])
                 foreach (var field in (string[])[Number, Colour])
                 {
                     left++;
@@ -122,7 +122,7 @@ internal sealed class IndexWorkload
             Given = _simulator.Recorder.Decode(key, context),
             GivenToken = context,
             Ttl = options.Ttl,
-            LastWriteWins = key.Bucket == LatestBucket,
+            LastWriteWins = key.Bucket == LastWriteWinsBucket,
             Needed = owners,
             Owners = isStrict ? owners : 0,
         };
@@ -140,7 +140,7 @@ internal sealed class IndexWorkload
             Key = key,
             Began = _simulator.Now,
             SlowestClock = _simulator.Clocks.Slowest,
-            LastWriteWins = key.Bucket == LatestBucket,
+            LastWriteWins = key.Bucket == LastWriteWinsBucket,
         };
         Send(client, node, get, new GetRequest(key, GetOptions.None), ended);
     }
@@ -163,7 +163,7 @@ internal sealed class IndexWorkload
 
     private Query RandomQuery()
     {
-        var bucket = _random.Chance(0.25) ? LatestBucket : Bucket;
+        var bucket = _random.Chance(0.25) ? LastWriteWinsBucket : Bucket;
         if (_random.Chance(0.5)) return new Query(bucket, Number, "0", "999999");
         var colour = Colours[_random.Below(Colours.Length)];
         return new Query(bucket, Colour, colour, _random.Chance(0.3) ? "z" : colour);
@@ -218,7 +218,7 @@ internal sealed class IndexWorkload
     private static byte[] TermOf(string field, string text) =>
         IndexField.TryRead(field, Encoding.UTF8.GetBytes(text), out var term) ? term : throw new ArgumentException(text);
 
-    private long ThinkTime() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
+    private long ThinkTime() => _random.Delay(_simulator.Environment.Think);
 
     private sealed record Query(string Bucket, string Field, string From, string To)
     {

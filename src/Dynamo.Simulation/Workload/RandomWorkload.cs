@@ -89,32 +89,32 @@ internal sealed class RandomWorkload
         _begun++;
         var key = _keys[_random.Below(_keys.Count)];
         var node = candidates[_random.Below(candidates.Count)];
-        var (operation, request) = Choose(client, key);
+        var (operation, request) = RandomOperation(client, key);
         // Change bucket properties throughout the run, as a multi-tenant application would.
         if (_begun % 20 == 0) _simulator.SetProperties(node, $"tenant{_begun / 20 % 7}", new BucketProperties { Ttl = TimeSpan.FromDays(_begun) });
         operation.Coming = node.Machine?.Membership.State is { MayTransfer: true, Next: { } pending } ? pending : null;
         _inFlight++;
-        if (_simulator.Trace.Tells) Tell(client.Name, node, operation, request);
+        if (_simulator.Trace.Tells) WriteTrace(client.Name, node, operation, request);
         _simulator.Request(node, request, outcome =>
         {
             if (operation.Ended is not null) return;
             End(operation, node, outcome);
             _inFlight--;
             client.RememberContext(operation);
-            Remember(operation);
+            RecordIssuedContext(operation);
             if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client.Name, $"{operation.Id}: {TraceFormatter.Of(outcome)}");
             _simulator.After(ThinkTime(), () => NextOperation(client));
         });
     }
 
-    private (Operation Operation, ClientRequest Request) Choose(WorkloadClient client, Key key)
+    private (Operation Operation, ClientRequest Request) RandomOperation(WorkloadClient client, Key key)
     {
         var roll = _random.Below(100);
         if (roll < 38)
             return (Begin(client.Name, OperationKind.Get, key, default), new GetRequest(key, RandomGetOptions()));
 
         // Usually the client's own latest context; sometimes an old one that any client received.
-        var context = roll % 5 == 0 ? Stale(key) : client.ContextOf(key);
+        var context = roll % 5 == 0 ? StaleContext(key) : client.ContextOf(key);
         if (roll < 86)
         {
             if (roll >= 76) context = default;
@@ -200,35 +200,31 @@ internal sealed class RandomWorkload
         return options with { Ttl = TimeSpan.FromMilliseconds(1 + _ttlRandom.Below(1 + ((int)longest.TotalMilliseconds >> _ttlRandom.Below(5)))) };
     }
 
-    private ReadOnlyMemory<byte> Stale(Key key)
+    private ReadOnlyMemory<byte> StaleContext(Key key)
     {
         var all = _issuedContexts[key];
         return all.Count == 0 ? default : all[_random.Below(all.Count)];
     }
 
-    private void Remember(Operation operation)
+    private void RecordIssuedContext(Operation operation)
     {
         var token = WorkloadClient.TokenOf(operation.Outcome);
         if (!token.IsEmpty) _issuedContexts[operation.Key].Add(token.ToArray());
     }
 
-    private long ThinkTime()
-    {
-        var mean = (ulong)_simulator.Environment.Think.TotalMicroseconds;
-        return 1 + (long)(_random.Next() % (2 * mean));
-    }
+    private long ThinkTime() => _random.Delay(_simulator.Environment.Think * 2);
 
-    private void Tell(string client, SimulatedNode node, Operation operation, ClientRequest request)
+    private void WriteTrace(string client, SimulatedNode node, Operation operation, ClientRequest request)
     {
         var what = request switch
         {
             GetRequest get => $"get r={get.Options.R} pr={get.Options.PR}",
             PutRequest put => $"put w={put.Options.W} dw={put.Options.DW} pw={put.Options.PW}{(put.Options.Ttl is { } ttl ? $" for {ttl.TotalSeconds} s" : "")}",
             DeleteRequest delete => $"delete w={delete.Options.W}",
-            _ => "asks",
+            _ => "request",
         };
         _simulator.Trace.WriteLine(_simulator.Now, client,
-            $"{operation.Id}: {what} {operation.Key} at {node.Name}, having seen {operation.Given}");
+            $"{operation.Id}: {what} {operation.Key} at {node.Name} with context {operation.Given}");
     }
 }
 

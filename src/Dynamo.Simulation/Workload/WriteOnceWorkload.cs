@@ -59,7 +59,9 @@ internal sealed class WriteOnceWorkload
             _simulator.After(ThinkTime(), () => NextOperation(client));
         }
 
-        if (_keys.Count + _elements < _itemCount && (_queries > (_keys.Count + _elements) * QueriesPerItem || _keys.Count == 0 || _elements == 0))
+        // Interleave the writes with the queries, which need at least one key and one element.
+        var written = _keys.Count + _elements;
+        if (written < _itemCount && (_queries > written * QueriesPerItem || _keys.Count == 0 || _elements == 0))
         {
             if (_keys.Count <= _elements) Put(client, node, Ended);
             else Add(client, node, Ended);
@@ -123,7 +125,7 @@ internal sealed class WriteOnceWorkload
     {
         var (path, replicas, began) = (Members.Of(NameOf(1 + _random.Below(_elements)), out _), 1 + _random.Below(2), _simulator.Now);
         var request = new GetRequest(_set.Key.At(path), ReadOptions(replicas));
-        Send(client, node, $"is {path} there? r={replicas}", request, outcome =>
+        Send(client, node, $"contains {path} r={replicas}", request, outcome =>
         {
             _set.ElementQueries.Add(new ElementQuery(path, replicas, began, _simulator.Now, outcome));
             ended();
@@ -199,5 +201,5 @@ internal sealed class WriteOnceWorkload
 
     private static byte[] NameOf(int element) => Encoding.UTF8.GetBytes($"e{element}");
 
-    private long ThinkTime() => 1 + (long)(_random.Next() % (ulong)_simulator.Environment.Think.TotalMicroseconds);
+    private long ThinkTime() => _random.Delay(_simulator.Environment.Think);
 }

@@ -1,6 +1,7 @@
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Runs the paper's experiments at small sizes and checks that the claims hold and are reproducible.</summary>
+[Trait("Speed", "Slow")]
 public class PaperExperimentTests
 {
     [Fact]
@@ -62,8 +63,8 @@ public class PaperExperimentTests
     {
         var small = new BoundedStaleness
         {
-            Seed = 1, Races = 1_500, Calibration = 1_500, Draws = 20_000,
-            Scenarios = [.. StalenessScenario.All.Where(static scene => scene.Name is "LNKD-DISK" or "SYNC")],
+            Seed = 1, Trials = 1_500, Calibration = 1_500, Draws = 20_000,
+            Scenarios = [.. StalenessScenario.All.Where(static scenario => scenario.Name is "LNKD-DISK" or "SYNC")],
         };
         var report = small.Run();
         Assert.True(report.Holds, report.Sentence);
@@ -74,8 +75,8 @@ public class PaperExperimentTests
     [Fact]
     public void A_model_with_wrong_latencies_mispredicts_staleness()
     {
-        var scene = StalenessScenario.All[1];
-        var race = new StalenessRace(scene, 5, seed: 1);
+        var scenario = StalenessScenario.All[1];
+        var race = new StalenessExperiment(scenario, 5, seed: 1);
         var measured = Enumerable.Range(0, 2_000).Count(_ => race.Run(3_000)) / 2_000.0;
         var slower = new LatencySamples();
         slower.Writes.AddRange(race.Samples.Writes.Select(static time => time * 2));

@@ -44,9 +44,9 @@ public class TokenRingTests
             for (var slot = 0; slot < 256; slot++)
                 foreach (var node in Nearest(tokens, new Token(unchecked(Slot * (UInt128)(slot + 1))))) expected[node] += 1 / 256.0;
 
-            Assert.Equal(expected, ring.Served(N), Near);
+            Assert.Equal(expected, ring.LoadShares(N), Near);
             // With every token on a bound of a partition strategy 2 is strategy 1.
-            Assert.Equal(expected, new TokenPartitions(ring, 256).Served(N), Near);
+            Assert.Equal(expected, new TokenPartitions(ring, 256).LoadShares(N), Near);
         }
     }
 

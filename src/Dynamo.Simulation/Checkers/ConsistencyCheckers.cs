@@ -102,21 +102,21 @@ public sealed class PreferenceListsAgree : Checker
         for (var p = 0; p < first.Ring.PartitionCount; p++)
         {
             var owners = first.Ring.PreferenceList(new PartitionId(p), depth);
-            var asked = ReplicaTargets.Choose(view, new PartitionId(p), depth).Targets;
-            if (asked.Length == owners.Length && Agree(asked, owners, isOrdered: view.Ways.IsEmpty)) continue;
+            var queried = ReplicaTargets.Choose(view, new PartitionId(p), depth).Targets;
+            if (queried.Length == owners.Length && HaveSameNodes(queried, owners, isOrdered: view.Ways.IsEmpty)) continue;
             mismatches++;
-            example ??= $"of p{p} it would ask {string.Join(", ", asked.Select(static target => target.Node))}, "
-                + $"which belongs to {string.Join(", ", owners)}";
+            example ??= $"for p{p} it would query {string.Join(", ", queried.Select(static target => target.Node))}, "
+                + $"but the owners are {string.Join(", ", owners)}";
         }
 
         if (mismatches > 0) verdict.Add(this, $"{view.Self} is wrong about {mismatches} partitions: {example}.");
     }
 
     // With several data centers each node queries nearby owners first, so the order differs.
-    private static bool Agree(ImmutableArray<ReplicaTarget> asked, ImmutableArray<NodeId> owners, bool isOrdered)
+    private static bool HaveSameNodes(ImmutableArray<ReplicaTarget> queried, ImmutableArray<NodeId> owners, bool isOrdered)
     {
-        var nodes = asked.Select(static target => target.Node);
-        return asked.All(static target => target.IsPrimary) && (isOrdered ? nodes.SequenceEqual(owners) : nodes.Order().SequenceEqual(owners.Order()));
+        var nodes = queried.Select(static target => target.Node);
+        return queried.All(static target => target.IsPrimary) && (isOrdered ? nodes.SequenceEqual(owners) : nodes.Order().SequenceEqual(owners.Order()));
     }
 
     private void CheckProperties(ClusterView first, ClusterView view, Verdict verdict)
@@ -124,8 +124,8 @@ public sealed class PreferenceListsAgree : Checker
         var buckets = first.Properties.Keys.Union(view.Properties.Keys, StringComparer.Ordinal);
         foreach (var bucket in buckets.Order(StringComparer.Ordinal))
         {
-            var (here, there) = (view.Properties.GetValueOrDefault(bucket), first.Properties.GetValueOrDefault(bucket));
-            if (here != there)
+            var (own, other) = (view.Properties.GetValueOrDefault(bucket), first.Properties.GetValueOrDefault(bucket));
+            if (own != other)
                 verdict.Add(this, $"{view.Self} and {first.Self} do not hold the same properties of {bucket}.");
         }
     }
@@ -291,7 +291,7 @@ public sealed class WrongClocksAreKnown : Checker
             if (expected != Classify(history, clock, 1.05)) continue;
             var (isTrusted, isWrong) = expected;
             if ((clock.Verdict.IsTrusted, clock.Verdict.IsWrong) != expected)
-                verdict.Add(this, $"{clock.Node} classifies its clock as {clock.Verdict}; it is {(isTrusted ? "right" : isWrong ? "wrong" : "in doubt")}.");
+                verdict.Add(this, $"{clock.Node} classifies its clock as {clock.Verdict}; it is {(isTrusted ? "right" : isWrong ? "wrong" : "undecided")}.");
         }
     }
 
@@ -356,23 +356,23 @@ public sealed class WhatStaysIsFound : Checker
                         && key.KeepsWhat(put.Needed, put.Began, list.Ended))
                         verdict.Add(this, $"A complete listing that began at {list.Began / 1e6:F6} lacks {key.Key}, which {put} had stored.");
                 foreach (var get in key.Operations)
-                    if (get.Outcome is NotFound { IsWithoutOwners: false } && Overlap(put.Owners, get.Replicas) && get.Began > put.Ended
+                    if (get.Outcome is NotFound { IsWithoutOwners: false } && QuorumsOverlap(put.Owners, get.Replicas) && get.Began > put.Ended
                         && key.KeepsWhat(put.Needed, put.Began, get.Ended!.Value))
                         verdict.Add(this, $"{get} returned not found, though {put} had stored the key at {put.Owners} owners.");
             }
         }
 
         foreach (var data in history.DataTypes)
-            foreach (var asked in data.ElementQueries)
+            foreach (var query in data.ElementQueries)
             {
-                if (asked.Outcome is not NotFound { IsWithoutOwners: false }) continue;
-                var row = history.Of(data.Key.At(asked.Path));
-                if (data.Operations.Find(add => add.IsAcknowledged && add.Ended < asked.Began && Overlap(add.Owners, asked.Replicas)
-                    && add.Steps.Any(step => step.Path == asked.Path) && row.KeepsWhat(add.RequiredCopies, add.Began, asked.Ended)) is { } there
+                if (query.Outcome is not NotFound { IsWithoutOwners: false }) continue;
+                var row = history.Of(data.Key.At(query.Path));
+                if (data.Operations.Find(add => add.IsAcknowledged && add.Ended < query.Began && QuorumsOverlap(add.Owners, query.Replicas)
+                    && add.Steps.Any(step => step.Path == query.Path) && row.KeepsWhat(add.RequiredCopies, add.Began, query.Ended)) is { } earlierAdd
                     && !data.Operations.Exists(static o => o.Steps.Any(static step => step.IsRemove)))
-                    verdict.Add(this, $"At {asked.Began / 1e6:F6} {asked.Path} was reported missing, though {there} had stored it at {there.Owners} owners.");
+                    verdict.Add(this, $"At {query.Began / 1e6:F6} {query.Path} was reported missing, though {earlierAdd} had stored it at {earlierAdd.Owners} owners.");
             }
     }
 
-    private static bool Overlap(int owners, int replicas) => owners + replicas > BucketProperties.Standard.NVal;
+    private static bool QuorumsOverlap(int owners, int replicas) => owners + replicas > BucketProperties.Standard.NVal;
 }

@@ -33,14 +33,14 @@ public sealed class AcknowledgedWritesSurvive : Checker
                 verdict.Lost++;
                 verdict.Add(this, own.Count == 0
                     ? $"{write} was acknowledged and never durable."
-                    : $"{write}, {own[0]}, was acknowledged and is neither there nor replaced.");
+                    : $"{write}, {own[0]}, was acknowledged and is neither present nor replaced.");
             }
 
             foreach (var version in key.Versions)
             {
                 if (!version.WasShown || model.Survives(version) || (history.IsBuffered && !version.WasDurable)) continue;
                 verdict.Lost++;
-                verdict.Add(this, $"{version} of {key.Key} was shown to a client and is neither there nor replaced.");
+                verdict.Add(this, $"{version} of {key.Key} was shown to a client and is neither present nor replaced.");
             }
         }
     }
@@ -57,7 +57,7 @@ public sealed class AcknowledgedWritesAreDurable : Checker
     {
         foreach (var write in history.Operations)
             if (write is { IsAcknowledgedWrite: true, Kind: not OperationKind.Increment } && write.DurableAt < write.Needed)
-                verdict.Add(this, $"{write} asked for {write.Needed} nodes and was durable at {write.DurableAt} when it was acknowledged.");
+                verdict.Add(this, $"{write} required {write.Needed} durable copies but had {write.DurableAt} when it was acknowledged.");
     }
 }
 
@@ -65,7 +65,7 @@ public sealed class AcknowledgedWritesAreDurable : Checker
 /// Checks that an acknowledged value is present at the end, unless it was replaced by a client that had read it,
 /// expired, or lost as many copies to faults as acknowledged it.
 /// </summary>
-/// <remarks>A black-box checker; see <see cref="ClientsView"/>.</remarks>
+/// <remarks>A black-box checker; see <see cref="ClientView"/>.</remarks>
 public sealed class AcknowledgedValuesStay : Checker
 {
     /// <inheritdoc/>
@@ -76,12 +76,12 @@ public sealed class AcknowledgedValuesStay : Checker
     {
         foreach (var key in history.Keys)
         {
-            var view = new ClientsView(key);
-            if (view.FinalPuts is not { } end) continue;
+            var view = new ClientView(key);
+            if (view.FinalPuts is not { } final) continue;
             var mayBeGone = view.MayBeGone();
             foreach (var put in key.Operations)
             {
-                if (put.Kind != OperationKind.Put || !put.IsAcknowledgedWrite || end.Contains(put.Id) || mayBeGone.Contains(put.Id)) continue;
+                if (put.Kind != OperationKind.Put || !put.IsAcknowledgedWrite || final.Contains(put.Id) || mayBeGone.Contains(put.Id)) continue;
                 verdict.Lost++;
                 verdict.Add(this, $"{put} was acknowledged, but its value is gone and no client that had read it replaced it.");
             }
@@ -104,14 +104,14 @@ public sealed class LatestWriteWins : Checker
         foreach (var key in history.Keys)
         {
             if (!key.LastWriteWins) continue;
-            var view = new ClientsView(key);
+            var view = new ClientView(key);
             foreach (var put in key.Operations)
             {
                 if (put.Kind != OperationKind.Put || view.FinalPuts?.Contains(put.Id) != true) continue;
-                if (key.Operations.Find(write => write.IsAcknowledgedWrite && ClientsView.IsSurelyLater(write, put) && view.MustSurviveFaults(write))
+                if (key.Operations.Find(write => write.IsAcknowledgedWrite && ClientView.IsSurelyLater(write, put) && view.MustSurviveFaults(write))
                     is not { } later) continue;
                 verdict.Resurrected++;
-                verdict.Add(this, $"The value of {put} is there, though {later} came after it.");
+                verdict.Add(this, $"The value of {put} is present, though {later} came after it.");
             }
         }
     }
@@ -129,8 +129,8 @@ public sealed class DotsAreIssuedOnce : Checker
         foreach (var key in history.AllKeys)
         {
             foreach (var (first, second) in key.Disputes)
-                verdict.Add(this, $"{first.Dot} of {key.Key} stands for value {Operation.IdOf(first.Value)} "
-                    + $"and for value {Operation.IdOf(second.Value)}.");
+                verdict.Add(this, $"{first.Dot} of {key.Key} identifies value {Operation.IdOf(first.Value)} "
+                    + $"and value {Operation.IdOf(second.Value)}.");
             // A write reported as failed may still be on the disk, so a retry elsewhere can duplicate it.
             if (history.WritesFailed) continue;
             var versions = key.Versions.Where(static v => v.Put > 0).ToLookup(static v => v.Put);
@@ -182,22 +182,22 @@ public sealed class CountersCountOnce : Checker
             if (!key.IsCounter || key.Versions.Any(static version => version.WasDestroyed)) continue;
             ImmutableArray<Operation> increments = [.. key.Operations.Where(static o => o.Kind == OperationKind.Increment)];
             if (key.AtTheEnd.Count > 0)
-                Check($"{key.Key} at the end", key.Merged.Siblings, increments, isTheEnd: true, verdict, history.IsBuffered);
+                Check($"{key.Key} at the end", key.Merged.Siblings, increments, isFinalValue: true, verdict, history.IsBuffered);
             foreach (var operation in key.Operations)
                 if (!operation.Shown.IsEmpty)
-                    Check($"{key.Key} shown to {operation}", operation.Shown, increments, isTheEnd: false, verdict);
+                    Check($"{key.Key} shown to {operation}", operation.Shown, increments, isFinalValue: false, verdict);
         }
     }
 
     internal void Check(
-        string where, ImmutableArray<Sibling> siblings, ImmutableArray<Operation> increments, bool isTheEnd, Verdict verdict,
+        string where, ImmutableArray<Sibling> siblings, ImmutableArray<Operation> increments, bool isFinalValue, Verdict verdict,
         bool isBuffered = false)
     {
         var value = Counter.ValueOf(siblings) ?? 0;
-        var (counted, rest) = IncrementDigits.Read(value, [.. increments.Select(static o => o.Delta)]);
+        var (counted, remainder) = IncrementDigits.Read(value, [.. increments.Select(static o => o.Delta)]);
         foreach (var (increment, times) in increments.Zip(counted))
         {
-            var min = isTheEnd && increment.Outcome is Stored && !(isBuffered && increment.Needed == 0) ? 1 : 0;
+            var min = isFinalValue && increment.Outcome is Stored && !(isBuffered && increment.Needed == 0) ? 1 : 0;
             var max = CannotTakeEffect(increment.Outcome) ? 0 : 1;
             if (times >= min && times <= max) continue;
             if (times < min) verdict.Lost++;
@@ -205,7 +205,7 @@ public sealed class CountersCountOnce : Checker
                 + $"\"{increment.Outcome?.Sentence ?? "no response"}\", is counted {times} times in {value}.");
         }
 
-        if (rest != 0) verdict.Add(this, $"{where}: {value} is not a sum of increments.");
+        if (remainder != 0) verdict.Add(this, $"{where}: {value} is not a sum of increments.");
     }
 
     /// <summary>Returns whether this outcome guarantees that the increment was not applied.</summary>

@@ -27,7 +27,7 @@ public sealed class NothingIsResurrected : Checker
                 {
                     if (version == own || !model.Replaces(write, version)) continue;
                     verdict.Resurrected++;
-                    verdict.Add(this, $"{version} of {key.Key} is there, though {write} had replaced it.");
+                    verdict.Add(this, $"{version} of {key.Key} is present, though {write} had replaced it.");
                 }
             }
         }
@@ -38,7 +38,7 @@ public sealed class NothingIsResurrected : Checker
 /// Checks that a value stays gone once a client has read it and replaced or deleted it with that context, and that no
 /// response contains the same value twice.
 /// </summary>
-/// <remarks>A black-box checker; see <see cref="ClientsView"/>.</remarks>
+/// <remarks>A black-box checker; see <see cref="ClientView"/>.</remarks>
 public sealed class ReplacedValuesStayAway : Checker
 {
     /// <inheritdoc/>
@@ -51,14 +51,14 @@ public sealed class ReplacedValuesStayAway : Checker
         {
             foreach (var operation in key.Operations)
                 if (operation.Shown.Select(static s => Operation.IdOf(s.Value)).CountBy(static id => id).FirstOrDefault(static id => id.Value > 1)
-                    is { Value: > 1 } twice)
-                    verdict.Add(this, $"{operation} was shown the value of put {twice.Key} {twice.Value} times.");
-            var view = new ClientsView(key);
-            if (view.FinalPuts is not { } end) continue;
+                    is { Value: > 1 } duplicate)
+                    verdict.Add(this, $"{operation} was shown the value of put {duplicate.Key} {duplicate.Value} times.");
+            var view = new ClientView(key);
+            if (view.FinalPuts is not { } final) continue;
             foreach (var write in key.Operations)
             {
                 if (!write.IsAcknowledgedWrite || write.GivenToken.IsEmpty || !view.MustSurviveFaults(write)) continue;
-                foreach (var seen in view.Seen(write.GivenToken).Where(end.Contains))
+                foreach (var seen in view.Seen(write.GivenToken).Where(final.Contains))
                 {
                     verdict.Resurrected++;
                     verdict.Add(this, $"The value of put {seen} is present, though {write} replaced it after reading it.");
@@ -83,7 +83,7 @@ public sealed class RemovedPlacesStayAway : Checker
     {
         foreach (var data in history.DataTypes)
         {
-            if (data.FinalValue is not { } end) continue;
+            if (data.FinalValue is not { } final) continue;
             var steps = data.Operations.SelectMany(static o => o.Steps.Select(step => (Operation: o, Step: step))).ToList();
             var removes = steps.FindAll(static s => s.Step.IsRemove);
             foreach (var puts in steps.Where(static s => !s.Step.IsRemove).GroupBy(static s => s.Step.Path))
@@ -91,19 +91,19 @@ public sealed class RemovedPlacesStayAway : Checker
                 if (puts.Count() > 1) continue;
                 var (put, step) = puts.Single();
                 var row = history.Of(data.Key.At(step.Path));
-                bool IsKept(DataOperation update) => update.IsAcknowledged && row.KeepsWhat(update.RequiredCopies, update.Began);
-                var isThere = end.Entries.ContainsKey(step.Path);
+                bool MustSurviveFaults(DataOperation update) => update.IsAcknowledged && row.KeepsWhat(update.RequiredCopies, update.Began);
+                var isPresent = final.Entries.ContainsKey(step.Path);
                 var removers = removes.FindAll(r => step.Path.Bytes.StartsWith(r.Step.Path.Bytes)).ConvertAll(static r => r.Operation);
-                if (!isThere && removers.Count == 0 && IsKept(put))
+                if (!isPresent && removers.Count == 0 && MustSurviveFaults(put))
                 {
                     verdict.Lost++;
                     verdict.Add(this, $"{put} wrote {step} at {step.Path} of {data.Key.ToPlain()}, which is gone but was never removed.");
                 }
 
-                if (!isThere || removers.Find(r => r != put && r.Given?.Entries.ContainsKey(step.Path) == true && IsKept(r))
+                if (!isPresent || removers.Find(r => r != put && r.Given?.Entries.ContainsKey(step.Path) == true && MustSurviveFaults(r))
                     is not { } remover) continue;
                 verdict.Resurrected++;
-                verdict.Add(this, $"{step.Path} of {data.Key.ToPlain()} is there, though {remover} had seen and removed it.");
+                verdict.Add(this, $"{step.Path} of {data.Key.ToPlain()} is present, though {remover} had seen and removed it.");
             }
         }
     }
@@ -123,14 +123,14 @@ public sealed class NoPhantoms : Checker
             var puts = key.Operations.Where(static o => o.Kind == OperationKind.Put).ToDictionary(static o => o.Id);
             var deletes = key.Operations.Exists(static o => o.Kind is OperationKind.Delete or OperationKind.BlindDelete);
             foreach (var version in key.Versions)
-                if (!IsKnown(version.Sibling, version.FirstSeen))
+                if (!WasWritten(version.Sibling, version.FirstSeen))
                     verdict.Add(this, $"{version} of {key.Key} appeared but was never written.");
             foreach (var operation in key.Operations)
                 foreach (var sibling in operation.Shown)
-                    if (!IsKnown(sibling, operation.Ended ?? long.MaxValue))
+                    if (!WasWritten(sibling, operation.Ended ?? long.MaxValue))
                         verdict.Add(this, $"{operation} returned {sibling}, which was never written.");
 
-            bool IsKnown(Sibling sibling, long seen) => sibling.IsTombstone
+            bool WasWritten(Sibling sibling, long seen) => sibling.IsTombstone
                 ? deletes
                 : puts.TryGetValue(Operation.IdOf(sibling.Value), out var put) && put.Began <= seen;
         }

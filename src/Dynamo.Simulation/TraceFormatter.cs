@@ -1,0 +1,93 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>Formats events for <c>--trace</c>. Routine events, such as pings, are formatted as null.</summary>
+internal static class TraceFormatter
+{
+    private const int MaxEntries = 20;
+
+    public static string? Of(Message message) => message switch
+    {
+        ReplicaGet m => $"get {m.Key} {m.Id}",
+        ReplicaGetReply { Status: StoreReadStatus.Found } m => $"{m.Id}: {Of(m.Record)}",
+        ReplicaGetReply m => $"{m.Id}: {m.Status.ToString().ToLowerInvariant()}",
+        ReplicaDigest m => $"get the digest of {m.Key} {m.Id}",
+        ReplicaDigestReply { Status: StoreReadStatus.Found } m => $"{m.Id}: digest {m.Digest:x16}",
+        ReplicaDigestReply m => $"{m.Id}: {m.Status.ToString().ToLowerInvariant()}",
+        ReplicaPut { Reason: PutReason.Handoff } m => $"hinted handoff of {m.Key}: {Of(m.Record)}",
+        ReplicaPut { Reason: PutReason.ReadRepair } m => $"read repair of {m.Key}: {Of(m.Record)}",
+        ReplicaPut { Reason: PutReason.AntiEntropy } m => $"anti-entropy repair of {m.Key}: {Of(m.Record)}",
+        LeafGet m => $"get the keys in {m.Leaves.Length} leaves of {m.Partition} {m.Id}",
+        LeafGetReply m => $"{m.Id}: {m.Entries.Length} keys",
+        ReapAsk { Items.IsEmpty: false } m => $"to reap {string.Join(", ", m.Items.Select(static i => i.Key))}: {m.Stage}? {m.Id}",
+        ReapReply { No.IsEmpty: false } m => $"{m.Id}: no",
+        ReplicaPut m when m.IntendedFor.IsNone => $"store {m.Key}: {Of(m.Record)} {m.Id}",
+        ReplicaPut m => $"keep {m.Key} for {m.IntendedFor}: {Of(m.Record)} {m.Id}",
+        ReplicaPutReply { Refusal: not WriteRefusal.None } m => $"{m.Id}: rejected, {m.Refusal}",
+        ReplicaPutReply m => $"{m.Id}: {(m.Durable ? "durable" : "applied")}{(m.IntendedFor.IsNone ? "" : $" for {m.IntendedFor}")}",
+        ForwardPut m => $"coordinate a write of {m.Request.Key} {m.Id}",
+        ForwardIncrement { Ticket: 0 } m => $"request a ticket to increment {m.Request.Key} {m.Id}",
+        ForwardIncrement m => $"add {m.Request.Delta} to {m.Request.Key} {m.Id}",
+        IncrementTicket m => $"{m.Id}: ticket granted",
+        ForwardAccepted m => $"{m.Id}: accepted",
+        ForwardReply m => $"{m.Id}: {m.Outcome.Sentence}",
+        _ => null,
+    };
+
+    public static string? Of(Observation observation) => observation switch
+    {
+        Observation.ReachabilityChanged { Reachable: true } seen => $"reaches {seen.Node}",
+        Observation.ReachabilityChanged seen => $"cannot reach {seen.Node}",
+        Observation.HintStored stored => $"keeps a hint for {stored.Owner}",
+        Observation.HintRefused refused => $"rejects a hint for {refused.Owner}: it has too many",
+        Observation.HintDelivered delivered => $"delivered a hint to {delivered.Owner}",
+        Observation.ReadRepaired repaired => $"repairs {repaired.Key} at {repaired.Replica}",
+        Observation.Reaped reaped => $"has reaped {reaped.Keys} keys",
+        Observation.ExchangeEnded { Differing: > 0 } ended =>
+            $"has compared {ended.Partition} with {ended.Peer}: {ended.Differing} differed, {ended.Repaired} agree now",
+        Observation.CorruptRecord corrupt => $"finds {corrupt.Key} corrupt",
+        Observation.GenerationBegan began => $"begins generation {began.Generation & 0xFFFF:x4} of {began.Partition}: {began.Reason}",
+        Observation.StoreFailed failed => $"store: {failed.Reason}",
+        _ => null,
+    };
+
+    public static string? Of(StoreChange change) => change switch
+    {
+        StoreChange.PutRecord put => $"writes {put.Key}: {Of(put.Stored.Record)}",
+        StoreChange.RemoveRecord remove => $"removes {remove.Key}",
+        StoreChange.PutHint { Hint: var hint } => $"writes a hint for {hint.Owner}, {hint.Key}: {Of(hint.Stored.Record)}",
+        StoreChange.RemoveHint remove => $"removes the hint for {remove.Owner}, {remove.Key}",
+        StoreChange.PutLease put => $"leases {put.Partition} up to {put.Lease.LeasedUpTo}",
+        _ => null,
+    };
+
+    public static string Of(Record record) => record.Rows is { } rows
+        ? $"{rows.Items.Length} rows: {List(rows.Items.Select(static row => $"{NameOf(row.Path)} {Of(row.Record)}"))}"
+        : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}";
+
+    private static string List(IEnumerable<string> entries) => string.Join(", ", entries.Take(MaxEntries));
+
+    private static string NameOf(byte[] path) =>
+        DataPath.TryRead(path, out var known) ? known.ToString() : Convert.ToHexString(path);
+
+    public static string Of(Sibling sibling) =>
+        sibling.IsTombstone ? $"deleted {sibling.Dot}"
+        : CounterEntry.TryRead(sibling.Value, out var entry) ? $"count {entry} {sibling.Dot}"
+        : $"value {Operation.IdOf(sibling.Value)} {sibling.Dot}";
+
+    public static string Of(DataOperation operation) => operation.Steps.IsEmpty ? "get"
+        : List(operation.Steps.Select(static step =>
+            $"{(step.IsRemove ? "remove" : "put")} {step.Path}{(step.Delta == 0 ? "" : $" {step.Delta}")} {step.Text}".TrimEnd()))
+            + (operation.Given is { } seen ? $", having seen what was there at {seen.From / 1e6:F3}" : "");
+
+    public static string Of(ObservedData seen) =>
+        $"{seen.Entries.Count} entries: {List(seen.Entries.Select(static entry => $"{entry.Key} {entry.Value}".TrimEnd()))}";
+
+    public static string Of(Outcome? outcome) => outcome switch
+    {
+        null => "no response: the node is down",
+        Found found => $"found {string.Join(", ", found.Siblings.Select(Of))}",
+        _ => outcome.Sentence,
+    };
+}
