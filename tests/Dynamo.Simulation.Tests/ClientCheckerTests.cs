@@ -6,17 +6,15 @@ public class ClientCheckerTests
     private readonly ClientHistoryBuilder _history = new();
 
     [Theory]
-    [InlineData(typeof(ReplacedValuesStayAway), "hand-over-puts", "stall", 2)]
-    [InlineData(typeof(LatestWriteWins), "hand-over-puts", "stall", 59)]
-    [InlineData(typeof(RemovedPlacesStayAway), "hand-over-puts", "data-types", 56)]
+    [InlineData(typeof(ReplacedValuesStayAway), "hand-over-puts", "stall", 3)]
+    [InlineData(typeof(LatestWriteWins), "hand-over-puts", "stall", 68)]
+    [InlineData(typeof(RemovedPlacesStayAway), "hand-over-puts", "data-types", 72)]
     [InlineData(typeof(AcknowledgedValuesStay), "replace-as-dead", "replace-living", 1)]
     [InlineData(typeof(WhatStaysIsFound), "conceal-emptiness", "presence", 1)]
     public void Each_checker_catches_a_planted_bug(Type checker, string bug, string profile, ulong first)
     {
         var name = ((Checker)Activator.CreateInstance(checker)!).Name;
-        for (var seed = first; seed < first + 200; seed++)
-            if (Runs.Of(profile, seed, mutant: bug).Verdict.Findings.Any(f => f.Checker == name)) return;
-        Assert.Fail($"{bug} was not caught by this checker.");
+        Runs.AssertCaught(name, bug, profile, first);
     }
 
     [Fact]

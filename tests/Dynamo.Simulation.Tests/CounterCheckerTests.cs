@@ -44,12 +44,8 @@ public class CounterCheckerTests
     [InlineData("count-twice")]
     [InlineData("hand-to-two")]
     [InlineData("start-from-sum")]
-    public void The_checker_catches_planted_counter_bugs(string bug)
-    {
-        for (var seed = 1UL; seed <= 200; seed++)
-            if (Runs.Of("calm", seed, mutant: bug).Verdict.Findings.Any(static f => f.Checker == new CountersCountOnce().Name)) return;
-        Assert.Fail($"{bug} was not caught by this checker.");
-    }
+    public void The_checker_catches_planted_counter_bugs(string bug) =>
+        Runs.AssertCaught(new CountersCountOnce().Name, bug, "calm", firstSeed: 1);
 
     private static Verdict Check(long value, long? shown, bool destroyed = false)
     {

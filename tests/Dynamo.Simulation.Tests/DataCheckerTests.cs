@@ -62,17 +62,12 @@ public class DataCheckerTests
     }
 
     [Theory]
-    [InlineData("lose-add")]
-    [InlineData("forget-remove")]
-    [InlineData("remove-unseen")]
-    [InlineData("count-field-twice")]
-    public void The_checker_catches_planted_set_and_map_bugs(string bug)
-    {
-        var name = new SetsAndMapsMerge().Name;
-        for (var seed = 1UL; seed <= 200; seed++)
-            if (Runs.Of(FaultProfile.Data, seed, mutant: bug).Verdict.Findings.Any(f => f.Checker == name)) return;
-        Assert.Fail($"{bug} was not caught by this checker.");
-    }
+    [InlineData("lose-add", 4)]
+    [InlineData("forget-remove", 1)]
+    [InlineData("remove-unseen", 4)]
+    [InlineData("count-field-twice", 1)]
+    public void The_checker_catches_planted_set_and_map_bugs(string bug, ulong firstSeed) =>
+        Runs.AssertCaught(new SetsAndMapsMerge().Name, bug, FaultProfile.Data, firstSeed);
 
     private void Put(long began, long ended) =>
         Add(began, ended, new DataStep(City, IsRemove: false, "Oslo"), given: null);

@@ -12,7 +12,8 @@ public class DeterminismTests
     public void The_same_seed_gives_the_same_hash_and_another_seed_another(string profile, ulong seed)
     {
         var first = Runs.Of(profile, seed);
-        var second = Runs.Of(profile, seed);
+        // Runs.Of would return the cached report.
+        var second = SimulationRun.CarryOut(SimulationEnvironment.Draw(seed, FaultProfile.Find(profile)!));
         Assert.Equal(first.Hash, second.Hash);
         Assert.Equal(first.Events, second.Events);
         Assert.NotEqual(first.Hash, Runs.Of(profile, seed + 1).Hash);
@@ -35,7 +36,7 @@ public class DeterminismTests
         using var story = new StringWriter();
         var environment = SimulationEnvironment.Draw(5, FaultProfile.Find("partition")!);
         var traced = SimulationRun.CarryOut(environment, story: story);
-        Assert.Equal(SimulationRun.CarryOut(environment).Hash, traced.Hash);
+        Assert.Equal(Runs.Of("partition", 5).Hash, traced.Hash);
         Assert.Contains("the network splits", story.ToString(), StringComparison.Ordinal);
     }
 }

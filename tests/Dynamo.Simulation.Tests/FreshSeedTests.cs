@@ -1,6 +1,7 @@
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Runs new seeds every time, to keep exploring new schedules. A failure reports its seed.</summary>
+[Trait("Speed", "Slow")]
 public class FreshSeedTests
 {
     [Fact]

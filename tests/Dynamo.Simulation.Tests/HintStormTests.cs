@@ -3,9 +3,10 @@ using System.Text.Json;
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Measures bulk hinted handoff in virtual time: it affects client latency only when pacing is off.</summary>
+[Trait("Speed", "Slow")]
 public class HintStormTests
 {
-    private const int Hints = 4_000;
+    internal const int Hints = 4_000;
 
     [Fact]
     public void A_paced_hint_storm_delivers_every_hint_without_affecting_clients()

@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Jepsen's test of Riak: siblings lose nothing, last-write-wins loses much of what it acknowledged.</summary>
+[Trait("Speed", "Slow")]
 public class JepsenSetTests
 {
     [Fact]

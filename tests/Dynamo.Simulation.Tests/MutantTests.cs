@@ -1,6 +1,7 @@
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>A checker that never caught a planted bug is not known to work.</summary>
+[Trait("Speed", "Slow")]
 public class MutantTests
 {
     private const ulong MaxSeeds = 200;
@@ -9,9 +10,27 @@ public class MutantTests
     // search continues with the following ones.
     private static readonly Dictionary<string, ulong> FirstSeeds = new()
     {
-        ["forget-membership"] = 243, ["count-repairs"] = 441, ["fence-in-word-only"] = 19, ["keep-generation"] = 37, ["conceal-emptiness"] = 38,
-        ["conceal-hints"] = 65, ["index-first-owner"] = 201, ["conceal-failures"] = 79, ["drop-rows-early"] = 13, ["lose-commit"] = 15,
+        ["conceal-emptiness"] = 38,
+        ["conceal-failures"] = 79,
+        ["conceal-hints"] = 65,
+        ["count-repairs"] = 446,
+        ["drop-rows-early"] = 13,
+        ["fence-in-word-only"] = 19,
+        ["forget-membership"] = 243,
+        ["hand-over-puts"] = 3,
         ["ignore-hint-stamp"] = 38,
+        ["index-first-owner"] = 201,
+        ["keep-generation"] = 45,
+        ["link-bury-tombstones"] = 16,
+        ["link-fence-in-word-only"] = 7,
+        ["lose-add"] = 4,
+        ["lose-commit"] = 15,
+        ["reap-over-objections"] = 91,
+        ["remove-unseen"] = 4,
+        ["reuse-dots"] = 39,
+        ["show-unsynced"] = 40,
+        ["switch-in-word-only"] = 2,
+        ["write-under-one-ring"] = 2,
     };
 
     public static TheoryData<string> Bugs => [.. PlantedBug.All.Select(static bug => bug.Name)];
@@ -36,6 +55,9 @@ public class MutantTests
     }
 
     [Fact]
-    public void There_are_at_least_twelve_and_each_has_a_profile() =>
-        Assert.All(PlantedBug.All.Take(Math.Max(12, PlantedBug.All.Length)), static bug => Assert.NotNull(FaultProfile.Find(bug.Profile)));
+    public void There_are_at_least_twelve_and_each_has_a_profile()
+    {
+        Assert.True(PlantedBug.All.Length >= 12, $"There are only {PlantedBug.All.Length} planted bugs.");
+        Assert.All(PlantedBug.All, static bug => Assert.NotNull(FaultProfile.Find(bug.Profile)));
+    }
 }

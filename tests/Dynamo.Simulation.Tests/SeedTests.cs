@@ -3,27 +3,25 @@ using System.Globalization;
 namespace Dynamo.Simulation.Tests;
 
 /// <summary>Runs fixed seeds: the first few of each profile, and the regression corpus.</summary>
+[Trait("Speed", "Slow")]
 public class SeedTests
 {
-    public static TheoryData<string> Profiles => 
+    public static TheoryData<string> Profiles =>
         [.. FaultProfile.All.Select(static p => p.Name).Where(static p => p != FaultProfile.TruncatePaper)];
 
     [Theory]
     [MemberData(nameof(Profiles))]
     public void Each_profile_is_clean(string profile)
     {
-        var mostlyRejected = 0;
-        var isScripted = profile is FaultProfile.JepsenSet or FaultProfile.HintStorm;
-        for (var seed = 1UL; seed <= (isScripted ? 1UL : 15UL); seed++)
-        {
-            var report = Runs.Of(profile, seed, ops: profile == FaultProfile.HintStorm ? 4_000 : null);
-            Runs.AssertClean(report);
-            if (report.Acknowledged < report.Environment.Operations / 2) mostlyRejected++;
-            Assert.True(report.Acknowledged > 0, "nothing was acknowledged");
-        }
-
+        var seeds = profile is FaultProfile.JepsenSet or FaultProfile.HintStorm ? 1 : 15;
+        var ops = profile == FaultProfile.HintStorm ? HintStormTests.Hints : (int?)null;
+        var reports = Enumerable.Range(1, seeds).Select(seed => Runs.Of(profile, (ulong)seed, ops: ops)).ToList();
+        Assert.All(reports, Runs.AssertClean);
+        Assert.All(reports, static report => Assert.True(report.Acknowledged > 0, "No write was acknowledged."));
         // A run that rejects most writes proves little, but severe faults inevitably produce some.
-        Assert.True(mostlyRejected < 15, "every run of the profile refused most of its writes");
+        Assert.True(
+            reports.Exists(static report => report.Acknowledged >= report.Environment.Operations / 2),
+            "Every run of the profile rejected most of its writes.");
     }
 
     // Section 4.4: "this truncation scheme can lead to inefficiencies in reconciliation as the descendant relationships cannot
