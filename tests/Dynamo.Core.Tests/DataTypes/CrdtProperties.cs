@@ -98,14 +98,14 @@ public class CrdtProperties
     });
 
     [Fact]
-    public void A_corrupt_update_is_either_decoded_or_rejected_with_a_message() => Property
+    public void A_corrupt_update_is_either_decoded_or_rejected_with_an_error() => Property
         .ForAll(Gen.Select(MapEdits, Gens.Corruptions), cases: 5_000)
         .Check(static input =>
         {
             var (edits, corruption) = input;
             var bytes = ByteEdit.Apply(UpdateOf(edits).ToValue().Body.ToArray(), corruption);
             var read = DataUpdate.Read(new Value { ContentType = DataUpdate.ContentType, Body = bytes }, out var error);
-            Assert.Equal(read is null, error.Length > 0);
+            Assert.Equal(read is null, error is not null);
         });
 
     [Fact]
