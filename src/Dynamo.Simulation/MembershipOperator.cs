@@ -113,8 +113,8 @@ internal sealed class MembershipOperator(Simulator simulator)
         var description = "";
         var error = simulator.Change(at, now => Capture(change(new ChangeOrigin(at.Name, "simulated", now))), force);
         if (simulator.Trace.Tells)
-            simulator.Trace.WriteLine(simulator.Now, at.Name.Name, error.Length == 0 ? $"commits: {description}" : $"rejects: {error}");
-        return error.Length == 0;
+            simulator.Trace.WriteLine(simulator.Now, at.Name.Name, error is null ? $"commits: {description}" : $"rejects: {error}");
+        return error is null;
 
         MembershipChange Capture(MembershipChange change)
         {

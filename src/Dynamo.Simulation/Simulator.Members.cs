@@ -82,18 +82,20 @@ internal sealed partial class Simulator
     }
 
     /// <summary>Stages and commits a membership change at a node, as an operator would.</summary>
-    /// <returns>The error message, or "" on success.</returns>
-    public string Change(SimulatedNode at, Func<Instant, MembershipChange> change, bool force)
+    /// <returns>The reason why the change was rejected, or null if it was committed.</returns>
+    public DynamoError? Change(SimulatedNode at, Func<Instant, MembershipChange> change, bool force)
     {
-        var error = "The node is down.";
+        DynamoError? error = new(ErrorCode.Unavailable, "The node is down.");
         Step(at, (machine, now, effects) =>
         {
             machine.Staged.Clear();
-            error = machine.Stage(change(now), force || _mutant?.TreatsReplacedAsDead == true);
+            var isForced = force || _mutant?.TreatsReplacedAsDead == true;
+            error = machine.Membership.StageChange(change(now), machine.View, isForced);
             var plan = machine.Plan();
-            if (error.Length == 0) error = machine.Commit(plan, now, effects);
+            if (error is null && machine.Commit(plan, now, effects) is { Length: > 0 } message)
+                error = DynamoError.Precondition(message);
             // Record the planned changes: the plan decides whether a replaced member hands off its data.
-            if (error.Length == 0) Recorder.History.ChangesCommitted.AddRange(plan.Changes);
+            if (error is null) Recorder.History.ChangesCommitted.AddRange(plan.Changes);
         });
         return error;
     }

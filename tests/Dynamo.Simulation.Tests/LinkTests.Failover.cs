@@ -140,7 +140,7 @@ public sealed partial class LinkTests
         if (fault == "remote node") _remote.Kill(_remote.Nodes[0]);
         if (fault == "bucket")
             _remote.SetProperties(_remote.Nodes[0], "carts", new BucketProperties { LastWriteWins = true });
-        if (fault == "pause") Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        if (fault == "pause") Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
         _local.Run(10 * Second);
         foreach (var start in (bool[])[false, true])
         {

@@ -118,7 +118,7 @@ public sealed partial class LinkTests
         Link(1);
         Put(_local, "milk");
         _local.Run(Second);
-        Assert.Equal("", Change(_local, static at => new MembershipChange.Unlink("west", at)));
+        Assert.Null(Change(_local, static at => new MembershipChange.Unlink("west", at)));
         _local.Run(5 * Second);
         Delete(_local);
         Assert.True(_local.Run(300 * Second, () => Rows(_local) == 0));
@@ -126,13 +126,13 @@ public sealed partial class LinkTests
         // The remote cluster does not know that the link was removed, and its messages are ignored.
         _local.Run(60 * Second);
         Assert.Equal(0, Rows(_local));
-        Assert.Contains("was linked with west before", Change(_local, at => Linking(_remote, "west", 2, at)));
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 2, at), force: true));
+        Assert.Contains("was linked with west before", Change(_local, at => Linking(_remote, "west", 2, at))?.Message);
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 2, at), force: true));
         _local.Run(30 * Second);
         Assert.Equal(0, Rows(_local));
-        Assert.Equal("", Change(_remote, static at => new MembershipChange.Unlink("east", at)));
+        Assert.Null(Change(_remote, static at => new MembershipChange.Unlink("east", at)));
         _local.Run(5 * Second);
-        Assert.Equal("", Change(_remote, at => Linking(_local, "east", 2, at), force: true));
+        Assert.Null(Change(_remote, at => Linking(_local, "east", 2, at), force: true));
         Assert.True(_local.Run(60 * Second, () => Texts(Get(_local)) is ["milk"]));
     }
 
@@ -148,12 +148,12 @@ public sealed partial class LinkTests
         Assert.All(_local.Nodes, static node => Assert.Contains("The bucket carts has n_val=2", node.Machine!.Link!.Problem));
         _remote.SetProperties(_remote.Nodes[0], "carts", new BucketProperties { NVal = 2 });
         Assert.True(_local.Run(60 * Second, () => Texts(Get(_remote)) is ["milk"]));
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
         _local.Run(5 * Second);
         Put(_local, "bread", WorkloadClient.TokenOf(Get(_local)));
         _local.Run(30 * Second);
         Assert.Equal(["milk"], Texts(Get(_remote)));
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at)));
         Assert.True(_local.Run(60 * Second, () => Texts(Get(_remote)) is ["bread"]));
     }
 
@@ -183,10 +183,10 @@ public sealed partial class LinkTests
     [Fact]
     public void A_cluster_has_at_most_one_link_and_cannot_link_to_an_identical_configuration()
     {
-        Assert.Contains("same bootstrap configuration", Change(_local, at => Linking(_local, "west", 1, at)));
+        Assert.Contains("same bootstrap configuration", Change(_local, at => Linking(_local, "west", 1, at))?.Message);
         Link(1);
-        Assert.Contains("can have only one link", Change(_local, at => new MembershipChange.Link(new ClusterLink("south", "another", 5, ""), at)));
-        Assert.Contains("south is not linked", Change(_local, static at => new MembershipChange.Unlink("south", at)));
+        Assert.Contains("can have only one link", Change(_local, at => new MembershipChange.Link(new ClusterLink("south", "another", 5, ""), at))?.Message);
+        Assert.Contains("south is not linked", Change(_local, static at => new MembershipChange.Unlink("south", at))?.Message);
     }
 
     [Fact]
@@ -215,11 +215,11 @@ public sealed partial class LinkTests
         Put(_local, "milk");
         _local.Run(45 * Second);
         Assert.InRange(Behind(_local).TotalSeconds, 44, 46);
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
         _local.Run(45 * Second);
         Assert.InRange(Behind(_local).TotalSeconds, 89, 91);
         _interceptor.Drops = static _ => false;
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at)));
         _local.Run(20 * Second);
         Assert.Equal(["milk"], Texts(Get(_remote)));
         Assert.All(_local.Nodes, static node => Assert.Equal(new LinkProgress("west"), node.Machine!.Link));
@@ -307,7 +307,7 @@ public sealed partial class LinkTests
         _local.Run(Second);
         // The membership change stays pending while this node is down.
         _local.Kill(_local.Nodes[2]);
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", 1, at, isPaused: true)));
         _local.Run(10 * Second);
         Put(_local, "bread", WorkloadClient.TokenOf(put));
         Assert.Equal(["bread"], Texts(Get(_local)));
@@ -386,15 +386,15 @@ public sealed partial class LinkTests
 
     private void Link(ulong number)
     {
-        Assert.Equal("", Change(_local, at => Linking(_remote, "west", number, at)));
-        Assert.Equal("", Change(_remote, at => Linking(_local, "east", number, at)));
+        Assert.Null(Change(_local, at => Linking(_remote, "west", number, at)));
+        Assert.Null(Change(_remote, at => Linking(_local, "east", number, at)));
         _local.Run(5 * Second);
     }
 
     private static MembershipChange.Link Linking(Simulator with, string name, ulong number, ChangeOrigin at, bool isPaused = false) =>
         new(new ClusterLink(name, with.ClusterId, number, "") { IsPaused = isPaused }, at);
 
-    private static string Change(Simulator side, Func<ChangeOrigin, MembershipChange> change, bool force = false) =>
+    private static DynamoError? Change(Simulator side, Func<ChangeOrigin, MembershipChange> change, bool force = false) =>
         side.Change(side.Nodes[0], now => change(new ChangeOrigin(side.Nodes[0].Name, "test", now)), force);
 
     private Stored Put(Simulator side, string text, ReadOnlyMemory<byte> context = default, Key? key = null) => Assert.IsType<Stored>(

@@ -96,7 +96,7 @@ internal sealed class LinkedClusters
 
     private static bool Link(Simulator cluster, Simulator remote, string name, ulong number) => cluster.ClientTargets is { Count: > 0 } nodes && cluster.Change(
         nodes[0], at => new MembershipChange.Link(new ClusterLink(name, remote.ClusterId, number, ""), new ChangeOrigin(nodes[0].Name, "simulated", at)),
-        force: false).Length == 0;
+        force: false) is null;
 
     private void ScheduleCut() => _local.After(1 + _random.Below((int)(8 * Second)), () =>
     {
