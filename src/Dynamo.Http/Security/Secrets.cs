@@ -94,18 +94,18 @@ internal sealed class Secrets : IDisposable
         {
             foreach (var (_, file) in _files)
             {
-                if (file.Check() is not { } error) continue;
-                if (error.Length == 0) RebuildGrants();
+                if (!file.Poll(out var error)) continue;
+                if (error is null) RebuildGrants();
                 LogChange(error, file.Path, $"{file.Current} from {file.Path}");
-                if (error.Length == 0) LogWarnings(file);
+                if (error is null) LogWarnings(file);
             }
 
             if (_certificate is null) return;
-            var certificateError = _certificate.Check();
+            var hasChanged = _certificate.Poll(out var certificateError);
             var expiry = _certificate.Current.Expiry;
             // Reported on every poll: a node that restarts behind a running server starts with empty telemetry.
             _node.ReportCertificate(expiry);
-            if (certificateError is not null)
+            if (hasChanged)
                 LogChange(
                     certificateError, _certificate.Path,
                     $"the certificate from {_certificate.Path}, valid until {expiry.NotAfter:yyyy-MM-dd}");
@@ -116,9 +116,9 @@ internal sealed class Secrets : IDisposable
         }
     }
 
-    private void LogChange(string error, string file, string loaded)
+    private void LogChange(string? error, string file, string loaded)
     {
-        if (error.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, file, $"{_server} loaded {loaded}.");
+        if (error is null) Log(EventLevel.Info, EventNames.SecretTaken, file, $"{_server} loaded {loaded}.");
         else
             Log(
                 EventLevel.Warning, EventNames.SecretRefused, file,
