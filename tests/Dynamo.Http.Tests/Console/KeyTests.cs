@@ -142,7 +142,9 @@ public sealed class KeyTests(ConsoleFixture fixture) : BrowserTest(fixture)
         for (var i = 0; i < 2; i++)
             await cluster["node1"].Port.Execute(new PutRequest(Key.Of(hostile, hostile), default, new Value
             {
-                Body = Encoding.UTF8.GetBytes($"{hostile}{i}"), ContentType = "text/html", Metadata = Value.NoMetadata.Add("X", hostile),
+                Body = Encoding.UTF8.GetBytes($"{hostile}{i}"),
+                ContentType = "text/html",
+                Metadata = Value.NoMetadata.Add("X", hostile),
             }, PutOptions.None));
         var page = await Open();
         await page.Go(cluster["node1"].Url, "keys");
