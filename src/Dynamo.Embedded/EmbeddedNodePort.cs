@@ -209,7 +209,7 @@ internal sealed class EmbeddedNodePort(
         {
             var planned = await Plan().ConfigureAwait(false);
             if (planned.Value is not { } plan) return planned;
-            if (PlanMark.Check(plan, basedOn) is { Length: > 0 } stale) return Reject<MembershipPlan>(stale);
+            if (PlanMark.Validate(plan, basedOn) is { } stale) return Reject<MembershipPlan>(stale.Message);
             foreach (var row in plan.Nodes.Where(static row => row.State == PlannedState.Joining))
                 if (await startJoiningNode(row.Node).ConfigureAwait(false) is { } error)
                     return Reject<MembershipPlan>(error);
