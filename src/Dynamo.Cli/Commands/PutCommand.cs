@@ -70,7 +70,7 @@ internal static class PutCommand
         {
             if (result.GetValue(value) is null == result.GetValue(file) is null)
                 result.AddError("Give the value either as VALUE or with --file.");
-            if (result.GetValue(ttl) is { } time && TtlText.Parse(time, out _) is { Message: var error }) result.AddError($"--ttl: {error}");
+            if (result.GetValue(ttl) is { } time && TtlText.Parse(time, out _) is { } error) result.AddError($"--ttl: {error.Message}");
             foreach (var pair in result.GetValue(meta) ?? [])
                 if (pair.IndexOf('=') < 1) result.AddError($"--meta '{pair}' is not NAME=TEXT.");
             var terms = result.GetValue(index) ?? [];

@@ -78,7 +78,7 @@ internal sealed class RiakValues(IEnumerable<string> commonHeaders)
                 Add(MetaPrefix + HeaderText.Read(name), text);
         }
 
-        var error = ValueHeaders.Parse(headers, out var head)?.Message ?? "";
+        var error = ValueHeaders.Parse(headers, out var head);
         value = new Value
         {
             ContentType = head.ContentType,
@@ -86,7 +86,7 @@ internal sealed class RiakValues(IEnumerable<string> commonHeaders)
             Metadata = head.Metadata,
             Body = sibling.Body,
         };
-        return error.Length == 0 ? null : DynamoError.Invalid(error);
+        return error;
 
         void Add(string name, string text) => headers[name] = StringValues.Concat(headers[name], text);
     }
