@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using Akka.Actor;
 using Akka.Cluster.Tools.Client;
 using Dynamo.Client;
@@ -15,28 +16,30 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     private readonly NodeWiring _wiring;
     private readonly ClusterKeyFile _keys;
 
-    public DynamoRoot(NodeWiring wiring, TaskCompletionSource ready)
+    /// <param name="wiring">The services that the node's actors share.</param>
+    /// <param name="actors">The source of <see cref="NodeWiring.Actors"/>, which this actor completes.</param>
+    /// <param name="ready">Completed when the first cluster view has been published.</param>
+    public DynamoRoot(NodeWiring wiring, TaskCompletionSource<NodeActors> actors, TaskCompletionSource ready)
     {
         _wiring = wiring;
         _keys = new ClusterKeyFile(wiring);
         RemoteCertificate.Report(Context.System, wiring.Telemetry);
-        wiring.Link = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new LinkActor(wiring))), "link");
-        wiring.Replicas.Router = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new ReplicaRouter(wiring))), "replicas");
-        wiring.Lister = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreatePageReader(), false)), "lister");
-        wiring.Coordinator = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new CoordinatorActor(wiring))), "coordinator");
-        wiring.Handoff = Context.ActorOf(Props.Create(() => new HandoffActor(wiring)), "handoff");
-        // Anti-entropy steps are short enough for the request dispatcher, except when they read a backup.
-        var sync = Props.Create(() => new MerkleSyncWorker(wiring));
-        wiring.Sync = Context.ActorOf(wiring.Backup is null ? OnRequestDispatcher(sync) : sync, "anti-entropy");
-        wiring.Rehoming = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreateHintRehoming(), false)), "rehoming");
-        wiring.Reaper = Context.ActorOf(Props.Create(() => new MachineActor(wiring, wiring.Machines.CreateReaper(), false)), "reaper");
-        wiring.Islands = Context.ActorOf(Props.Create(() => new IslandActor(wiring)), "islands");
-        wiring.Abroad = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new RemoteClusterActor(wiring))), "abroad");
-        wiring.RingActor = Context.ActorOf(Props.Create(() => new RingActor(wiring, ready)), "ring");
-        if (wiring.Options.Link is { } link) Context.ActorOf(Props.Create(() => new LinkMaker(wiring, link)), "link-maker");
-        var gateway = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new ClientGateway(wiring))), "client");
+        // The children survive a restart of this actor; see PreRestart.
+        if (actors.Task.IsCompleted) return;
+        try
+        {
+            actors.SetResult(StartActors(wiring, ready));
+        }
+        finally
+        {
+            // If an actor could not be created, the others must not wait forever.
+            actors.TrySetCanceled();
+        }
+
+        if (wiring.Options.Link is { } link) Start("link-maker", () => new ConfiguredLinkActor(wiring, link));
+        var gateway = Start("client", () => new ClientGateway(wiring), servesRequests: true);
         ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
-        var commands = Context.ActorOf(OnRequestDispatcher(Props.Create(() => new CommandActor(wiring))), CommandActor.Name);
+        var commands = Start(CommandActor.Name, () => new CommandActor(wiring), servesRequests: true);
         ClusterClientReceptionist.Get(Context.System).RegisterService(commands);
         ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
     }
@@ -52,18 +55,42 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(CheckAll), CheckAll.Instance, CheckEvery);
     }
 
+    protected override void PreRestart(Exception reason, object message)
+    {
+        // Overrides the default, which stops the children: the references in NodeActors must stay valid.
+    }
+
     protected override void OnReceive(object message)
     {
-        if (message is CertificateRead read) _wiring.LogRenewed(read.File, read.Fault, $"Akka.Remote loaded the certificate from {read.File}.");
+        if (message is CertificateRead read)
+            _wiring.LogReload(read.File, read.Fault, $"Akka.Remote loaded the certificate from {read.File}.");
         if (message is CertificateRead { Fault: "" }) RemoteCertificate.Report(Context.System, _wiring.Telemetry);
         if (message is not CheckAll) return;
         _wiring.Telemetry.Look();
-        _wiring.Sync.Tell(CheckLink.Instance);
+        _wiring.Actors.Sync.Tell(CheckLink.Instance);
         _keys.Check();
     }
 
     protected override void PostStop() => _wiring.Log(
         EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.", ("in_order", true));
+
+    private static NodeActors StartActors(NodeWiring wiring, TaskCompletionSource ready) => new(
+        Peers: Start(PeerActor.Name, () => new PeerActor(wiring), servesRequests: true),
+        ReplicaRouter: Start("replicas", () => new ReplicaRouter(wiring), servesRequests: true),
+        Lister: Start("lister", () => new MachineActor(wiring, wiring.Machines.CreatePageReader(), false)),
+        Coordinator: Start("coordinator", () => new CoordinatorActor(wiring), servesRequests: true),
+        Handoff: Start("handoff", () => new HandoffActor(wiring)),
+        // Anti-entropy steps are short enough for the request dispatcher, except when they read a backup.
+        Sync: Start("anti-entropy", () => new MerkleSyncWorker(wiring), servesRequests: wiring.State.Backup is null),
+        Rehoming: Start("rehoming", () => new MachineActor(wiring, wiring.Machines.CreateHintRehoming(), false)),
+        Reaper: Start("reaper", () => new MachineActor(wiring, wiring.Machines.CreateReaper(), false)),
+        ClusterJoin: Start("cluster-join", () => new ClusterJoinActor(wiring)),
+        RemoteCluster: Start("remote-cluster", () => new RemoteClusterActor(wiring), servesRequests: true),
+        Ring: Start("ring", () => new RingActor(wiring, ready)));
+
+    private static IActorRef Start<T>(string name, Expression<Func<T>> create, bool servesRequests = false)
+        where T : ActorBase =>
+        Context.ActorOf(servesRequests ? OnRequestDispatcher(Props.Create(create)) : Props.Create(create), name);
 
     private sealed class CheckAll : INoSerializationVerificationNeeded
     {

@@ -16,7 +16,7 @@ namespace Dynamo.Actors;
 /// Other actor systems send commands to <c>/user/dynamo/kv</c>. Clients use <c>/user/dynamo/client</c>, and other nodes
 /// <c>/user/dynamo/link</c>.
 /// </remarks>
-public sealed class DynamoSystem
+public sealed partial class DynamoSystem
 {
     private readonly NodeWiring _wiring;
     private readonly ConcurrentDictionary<IOutcomeReceiver, byte> _pending = new();
@@ -26,10 +26,10 @@ public sealed class DynamoSystem
     {
         ActorSystem = system;
         _wiring = wiring;
-        _untrack = answer => _pending.TryRemove(answer, out _);
-        _release = answer =>
+        _untrack = receiver => _pending.TryRemove(receiver, out _);
+        _release = receiver =>
         {
-            _untrack(answer);
+            _untrack(receiver);
             wiring.Requests.Leave();
         };
         // Messages left in a stopped actor's mailbox are never processed, so their callers would wait forever.
@@ -56,20 +56,17 @@ public sealed class DynamoSystem
     public ClusterView View => _wiring.View!;
 
     /// <summary>Requests being coordinated here.</summary>
-    public int RequestsInFlight => _wiring.RequestsInFlight;
+    public int RequestsInFlight => _wiring.Telemetry.RequestsInFlight;
 
     /// <summary>The node's actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</summary>
     public string Address => ((ExtendedActorSystem)ActorSystem).Provider.DefaultAddress.ToString();
-
-    /// <summary>A task that never completes; kept for compatibility.</summary>
-    public Task LeftBehind { get; } = new TaskCompletionSource().Task;
 
     /// <summary>Completes when the node rejoins under its old name and its stored data is stale.</summary>
     /// <remarks>
     /// The host must stop the actor system, erase the store, write the returned changes and start a new actor system.
     /// Until then the node reports that it is not serving, because its old rows could resurrect deleted keys.
     /// </remarks>
-    public Task<IReadOnlyList<StoreChange>> StartsOver => _wiring.StartsOver.Task;
+    public Task<IReadOnlyList<StoreChange>> StartsOver => _wiring.State.ResetRequired.Task;
 
     /// <summary>Starts a node's actors.</summary>
     /// <param name="system">An actor system with the settings of <see cref="AkkaSettings"/>.</param>
@@ -87,11 +84,13 @@ public sealed class DynamoSystem
         _ = ClusterClientReceptionist.Get(system);
         var clock = new NodeClock(options.Time);
         var identity = await Identify(store, options.Founding, clock).ConfigureAwait(false);
-        var wiring = new NodeWiring(options, store, clock, identity, backup, said => LineLogger.Write(system, said));
+        var actors = new TaskCompletionSource<NodeActors>();
+        var wiring = new NodeWiring(
+            options, store, clock, identity, actors.Task, backup, nodeEvent => LineLogger.Write(system, nodeEvent));
         _ = system.WhenTerminated.ContinueWith(
             _ => wiring.Telemetry.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.ActorOf(Props.Create(() => new DynamoRoot(wiring, ready)), DynamoRoot.Name);
+        system.ActorOf(Props.Create(() => new DynamoRoot(wiring, actors, ready)), DynamoRoot.Name);
         await ready.Task.ConfigureAwait(false);
         if (RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads) store.AnswerThrough(threads.Lend);
         var node = new DynamoSystem(system, wiring);
@@ -103,24 +102,24 @@ public sealed class DynamoSystem
     }
 
     /// <summary>The progress of the restore from a backup; null if there is none.</summary>
-    public RestoreProgress? Restore => _wiring.Restore;
+    public RestoreProgress? Restore => _wiring.State.Restore;
 
     /// <summary>Completes when the backup is no longer being read.</summary>
-    public Task Restored => _wiring.Restored.Task;
+    public Task Restored => _wiring.State.Restored.Task;
 
     /// <summary>Returns the metadata for a backup taken now.</summary>
     public BackupMark MarkBackup() => BackupMark.Of(View, Founding, _wiring.Clock.Now);
 
     /// <summary>Sets the HTTP URL that this node advertises to its peers.</summary>
-    public void AnnounceHttp(string url) => _wiring.HttpUrl = url;
+    public void AnnounceHttp(string url) => _wiring.State.HttpUrl = url;
 
     /// <summary>Executes a get, put or delete. Failures are returned as outcomes.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {
         if (_wiring.Requests.Enter() is { } rejection) return Task.FromResult<Outcome>(rejection);
-        var answer = new TaskAnswer(_release);
-        Begin(request, answer);
-        return answer.Task;
+        var receiver = new TaskReceiver(_release);
+        Begin(request, receiver);
+        return receiver.Task;
     }
 
     /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>
@@ -132,9 +131,9 @@ public sealed class DynamoSystem
         ListRequest request, [EnumeratorCancellation] CancellationToken cancel = default)
     {
         var pages = Channel.CreateUnbounded<Outcome>(new UnboundedChannelOptions { SingleReader = true });
-        var answer = new PagesAnswer(page => pages.Writer.TryWrite(page));
+        var receiver = new PageReceiver(page => pages.Writer.TryWrite(page));
         var isComplete = false;
-        Begin(request with { WaitsForReader = true }, answer);
+        Begin(request with { WaitsForReader = true }, receiver);
         try
         {
             await foreach (var page in pages.Reader.ReadAllAsync(cancel).ConfigureAwait(false))
@@ -142,13 +141,13 @@ public sealed class DynamoSystem
                 isComplete = page is not Listing { Last: false };
                 yield return page;
                 if (isComplete) yield break;
-                _wiring.Coordinator.Tell(new ReadNextPage(answer), ActorRefs.NoSender);
+                _wiring.Actors.Coordinator.Tell(new ReadNextPage(receiver), ActorRefs.NoSender);
             }
         }
         finally
         {
-            _untrack(answer);
-            if (!isComplete) _wiring.Coordinator.Tell(new CancelNodeListing(answer), ActorRefs.NoSender);
+            _untrack(receiver);
+            if (!isComplete) _wiring.Actors.Coordinator.Tell(new CancelNodeListing(receiver), ActorRefs.NoSender);
         }
     }
 
@@ -157,29 +156,20 @@ public sealed class DynamoSystem
     public async Task<string> SetProperties(string bucket, BucketProperties? properties)
     {
         var done = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _wiring.RingActor.Tell(new SetProperties(bucket, properties, done), ActorRefs.NoSender);
-        var first = await Task.WhenAny(done.Task, ActorSystem.WhenTerminated).ConfigureAwait(false);
-        return first == done.Task ? await done.Task.ConfigureAwait(false) : $"{Self} has stopped.";
+        _wiring.Actors.Ring.Tell(new SetProperties(bucket, properties, done), ActorRefs.NoSender);
+        return await UnlessStopped(done.Task).ConfigureAwait(false) ?? $"{Self} has stopped.";
     }
 
     /// <summary>Starts a repair that compares this node's replicas with those of all other owners.</summary>
     /// <returns>The initial progress; null if the node has stopped.</returns>
-    public Task<SyncProgress?> Repair()
-    {
-        var answer = new ProgressAnswer();
-        return QuerySync(new Repair(answer), answer);
-    }
+    public Task<SyncProgress?> Repair() => QueryRepair(start: true);
 
     /// <summary>Returns the progress of anti-entropy and of any repair; null if the node has stopped.</summary>
-    public Task<SyncProgress?> RepairProgress()
-    {
-        var answer = new ProgressAnswer();
-        return QuerySync(new RepairProgress(answer), answer);
-    }
+    public Task<SyncProgress?> RepairProgress() => QueryRepair(start: false);
 
     /// <summary>Returns a node's advertised HTTP URL; "" if it is unknown.</summary>
     public string HttpUrlOf(NodeId node) =>
-        node == Self ? _wiring.HttpUrl : _wiring.Peers.GetValueOrDefault(node)?.HttpUrl ?? "";
+        node == Self ? _wiring.State.HttpUrl : _wiring.State.Peers.GetValueOrDefault(node)?.HttpUrl ?? "";
 
     /// <summary>The status of the cross-cluster link, and the details needed to create one.</summary>
     public LinkStanding Link
@@ -187,16 +177,17 @@ public sealed class DynamoSystem
         get
         {
             var (progress, behind) = _wiring.Telemetry.Linked;
-            var addresses = _wiring.Peers.Values.Select(static peer => Contact.Parse(peer.Address)).OfType<Contact>().Select(static contact => contact.ToString());
+            var addresses = _wiring.State.Peers.Values.Select(static peer => Contact.Parse(peer.Address))
+                .OfType<Contact>().Select(static contact => contact.ToString());
             return LinkStanding.Of(View, [.. addresses], progress, behind);
         }
     }
 
     /// <summary>The peers whose handshakes this node rejected in the last 40 seconds.</summary>
-    public IReadOnlyList<RefusedNode> Refused => _wiring.Refused;
+    public IReadOnlyList<RefusedNode> Refused => _wiring.State.RejectedPeers;
 
     /// <summary>Monotonic counters by name.</summary>
-    public ImmutableSortedDictionary<string, long> Counters() => _wiring.Counters();
+    public ImmutableSortedDictionary<string, long> Counters() => _wiring.Telemetry.Counters();
 
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeReading Reading() => _wiring.Telemetry.Read();
@@ -212,16 +203,23 @@ public sealed class DynamoSystem
     public async Task<LinkBarrierStatus?> LinkBarrier(bool start)
     {
         var result = new TaskCompletionSource<LinkBarrierStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _wiring.Sync.Tell(new QueryLinkBarrier(start, result), ActorRefs.NoSender);
-        var first = await Task.WhenAny(result.Task, ActorSystem.WhenTerminated).ConfigureAwait(false);
-        return first == result.Task ? await result.Task.ConfigureAwait(false) : null;
+        _wiring.Actors.Sync.Tell(new QueryLinkBarrier(start, result), ActorRefs.NoSender);
+        return await UnlessStopped(result.Task).ConfigureAwait(false);
     }
 
-    private async Task<SyncProgress?> QuerySync(object query, ProgressAnswer answer)
+    private Task<SyncProgress?> QueryRepair(bool start)
     {
-        _wiring.Sync.Tell(query, ActorRefs.NoSender);
-        return await Task.WhenAny(answer.Task, ActorSystem.WhenTerminated).ConfigureAwait(false) == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
+        var result = new TaskCompletionSource<SyncProgress>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _wiring.Actors.Sync.Tell(new QueryRepair(start, result), ActorRefs.NoSender);
+        return UnlessStopped(result.Task);
     }
+
+    // Returns null if the actor system terminates first, because a stopped actor never responds.
+    private async Task<T?> UnlessStopped<T>(Task<T> response)
+        where T : class =>
+        await Task.WhenAny(response, ActorSystem.WhenTerminated).ConfigureAwait(false) == response
+            ? await response.ConfigureAwait(false)
+            : null;
 
     /// <summary>Returns this node's view of the membership and its staged changes; null if it has stopped.</summary>
     public Task<MembershipNow?> Membership() => Membership(static (ring, _) => MembershipNow.Of(ring));
@@ -254,29 +252,29 @@ public sealed class DynamoSystem
     internal async Task<T?> Membership<T>(Func<ClusterViewManager, Effects, T> query)
         where T : class
     {
-        var answer = new TaskCompletionSource<T?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _wiring.RingActor.Tell(new AskMembership((ring, effects) => answer.SetResult(query(ring, effects))), ActorRefs.NoSender);
-        var first = await Task.WhenAny(answer.Task, ActorSystem.WhenTerminated).ConfigureAwait(false);
-        return first == answer.Task ? await answer.Task.ConfigureAwait(false) : null;
+        var receiver = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _wiring.Actors.Ring.Tell(
+            new RunOnRing((ring, effects) => receiver.SetResult(query(ring, effects))), ActorRefs.NoSender);
+        return await UnlessStopped(receiver.Task).ConfigureAwait(false);
     }
 
-    private void Begin(ClientRequest request, IOutcomeReceiver answer)
+    private void Begin(ClientRequest request, IOutcomeReceiver receiver)
     {
-        _pending.TryAdd(answer, 0);
-        _wiring.Coordinator.Tell(_wiring.Ask(request, answer), ActorRefs.NoSender);
+        _pending.TryAdd(receiver, 0);
+        _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
         if (ActorSystem.WhenTerminated.IsCompleted) FailPending();
     }
 
     private void FailPending()
     {
-        foreach (var answer in _pending.Keys) answer.Complete(new NotReady($"{Self} has stopped."));
+        foreach (var receiver in _pending.Keys) receiver.Complete(new NotReady($"{Self} has stopped."));
     }
 
     private static async Task<NodeIdentity> Identify(IStorageEngine store, Founding founding, NodeClock clock)
     {
         try
         {
-            return await NodeIdentity.Take(store, founding, clock.Now).ConfigureAwait(false);
+            return await NodeIdentity.Advance(store, founding, clock.Now).ConfigureAwait(false);
         }
         catch (StoreFailedException fault)
         {

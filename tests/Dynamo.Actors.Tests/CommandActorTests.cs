@@ -9,7 +9,7 @@ namespace Dynamo.Actors.Tests;
 public sealed class CommandActorTests() : NodeTestKit(
     NodeSettings.Standard with { MaxRequestsInFlight = 3, RequestTimeout = TimeSpan.FromMinutes(10) })
 {
-    private TestProbe Coordinator => Probe(Wiring.Coordinator);
+    private TestProbe Coordinator => Probe(Wiring.Actors.Coordinator);
 
     [Fact]
     public void Queued_commands_count_against_admission_until_their_reply()
@@ -20,7 +20,7 @@ public sealed class CommandActorTests() : NodeTestKit(
         Assert.NotNull(Wiring.Requests.PeekRejection());
         for (var tag = 1; tag <= 3; tag++)
         {
-            var request = Coordinator.ExpectMsg<Ask>();
+            var request = Coordinator.ExpectMsg<Submission>();
             Assert.False(Coordinator.HasMessages);
             request.Answer.Complete(NotFound.Nothing);
             Assert.Equal(tag, ExpectMsg<DynamoReply>().Tag);
@@ -37,7 +37,7 @@ public sealed class CommandActorTests() : NodeTestKit(
         actor.Tell(new Delete("b", "k"));
         actor.Tell(PoisonPill.Instance);
         ExpectMsg<DynamoReply>(static reply => reply is { Command: Delete, Outcome: NotReady });
-        Coordinator.ExpectMsg<Ask>().Answer.Complete(new Stored(default, []));
+        Coordinator.ExpectMsg<Submission>().Receiver.Complete(new Stored(default, []));
         ExpectMsg<DynamoReply>(static reply => reply is { Command: Put, Outcome: Stored });
         AssertAllSlotsAreFree();
     }

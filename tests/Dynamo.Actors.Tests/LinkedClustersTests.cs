@@ -124,7 +124,7 @@ public sealed class LinkedClustersTests
         other.Endpoints = absent.Endpoints;
         await other.Start(1);
         await LoopbackCluster.Until(
-            () => here[1].Link.Progress?.Problem.Contains("The cluster other answers there, and it is not the linked one.", StringComparison.Ordinal) == true, "another cluster answers there");
+            () => here[1].Link.Progress?.Problem.Contains("The address belongs to the cluster other, which is not the linked one.", StringComparison.Ordinal) == true, "another cluster answers there");
     }
 
     [Fact]

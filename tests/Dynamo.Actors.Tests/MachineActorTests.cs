@@ -15,12 +15,12 @@ public sealed class MachineActorTests : NodeTestKit
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var response = new TaskAnswer();
-        coordinator.Tell(new Ask(Get(TestKey), response));
-        var sentReads = Probe(Wiring.Link).ExpectMsg<ToNodes>();
+        var response = new TaskReceiver();
+        coordinator.Tell(new Submission(Get(TestKey), response));
+        var sentReads = Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>();
         Assert.Equal([Node2, Node3], sentReads.Messages.Select(static m => m.To).Order());
         Assert.IsType<TimedOut>(await response.Task.WaitAsync(TimeSpan.FromSeconds(60)));
-        Assert.Equal(1, Wiring.Counters()[CounterNames.GetErrors]);
+        Assert.Equal(1, Wiring.Telemetry.Counters()[CounterNames.GetErrors]);
     }
 
     [Fact]
@@ -28,10 +28,10 @@ public sealed class MachineActorTests : NodeTestKit
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var responses = new[] { new TaskAnswer(), new TaskAnswer() };
-        foreach (var response in responses) coordinator.Tell(new Ask(Get(TestKey), response));
-        var first = (ReplicaGet)Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages[0].Message;
-        Probe(Wiring.Link).ExpectMsg<ToNodes>();
+        var responses = new[] { new TaskReceiver(), new TaskReceiver() };
+        foreach (var response in responses) coordinator.Tell(new Submission(Get(TestKey), response));
+        var first = (ReplicaGet)Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages[0].Message;
+        Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>();
         var nothing = new ReplicaGetReply(first.Id, StoreReadStatus.Missing, Core.Record.Empty);
         coordinator.Tell(new FromNodeBatch(Node2, [nothing]));
         coordinator.Tell(new FromNode(Node3, nothing));
@@ -44,9 +44,9 @@ public sealed class MachineActorTests : NodeTestKit
     {
         var coordinator = Sys.ActorOf(Props.Create(() => new CoordinatorActor(Wiring)));
         coordinator.Tell(ViewOf(Wiring, Node2, Node3));
-        var response = new TaskAnswer();
-        coordinator.Tell(new Ask(Get(TestKey), response));
-        Probe(Wiring.Link).ExpectMsg<ToNodes>();
+        var response = new TaskReceiver();
+        coordinator.Tell(new Submission(Get(TestKey), response));
+        Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>();
         Sys.Stop(coordinator);
         Assert.IsType<NotReady>(await response.Task.WaitAsync(TimeSpan.FromSeconds(60)));
     }
@@ -57,10 +57,10 @@ public sealed class MachineActorTests : NodeTestKit
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(Input(Node1, new CoordinateWrite(
             new RequestId(1), new PartitionId(0), TestKey, VersionVector.Empty, new Value(), false, default)));
-        var reply = Assert.IsType<CoordinateWriteReply>(Probe(Wiring.Coordinator).ExpectMsg<FromNode>().Message);
+        var reply = Assert.IsType<CoordinateWriteReply>(Probe(Wiring.Actors.Coordinator).ExpectMsg<FromNode>().Message);
         Assert.Equal(WriteRefusal.None, reply.Refusal);
         replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
-        var sent = Assert.Single(Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages);
+        var sent = Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
         Assert.Equal((Node2, reply.Record), (sent.To, Assert.IsType<ReplicaGetReply>(sent.Message).Record));
     }
 
@@ -70,7 +70,7 @@ public sealed class MachineActorTests : NodeTestKit
         var replica = Sys.ActorOf(Props.Create(() => new ReplicaActor(Wiring, new PartitionId(0))));
         replica.Tell(new Written(new object(), new WriteId(1), WriteResult.Durable));
         replica.Tell(Input(Node2, new ReplicaGet(new RequestId(2), new PartitionId(0), TestKey)));
-        Assert.IsType<ReplicaGetReply>(Assert.Single(Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages).Message);
+        Assert.IsType<ReplicaGetReply>(Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages).Message);
     }
 
     [Fact]
@@ -81,11 +81,11 @@ public sealed class MachineActorTests : NodeTestKit
             VersionVector.Empty, new Sibling(dot, 1, new Value()), new DotRange(dot.Replica, 1, 1));
         Wiring.Store.Enqueue(
             [new StoreChange.PutHint(new Hint(Node2, new PartitionId(0), TestKey, new StoredRecord(record, 1, 0), 1))], static _ => { });
-        Wiring.View = ViewOf(Wiring, Node3);
+        Wiring.State.View = ViewOf(Wiring, Node3);
         var handoff = Sys.ActorOf(Props.Create(() => new HandoffActor(Wiring)));
-        Probe(Wiring.Link).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
+        Probe(Wiring.Actors.Peers).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
         handoff.Tell(ViewOf(Wiring, Node2, Node3));
-        var sent = Assert.Single(Probe(Wiring.Link).ExpectMsg<ToNodes>().Messages);
+        var sent = Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
         var put = Assert.IsType<ReplicaPut>(sent.Message);
         Assert.Equal((Node2, PutReason.Handoff), (sent.To, put.Reason));
         handoff.Tell(new FromNode(Node2, new ReplicaPutReply(put.Id, true, WriteRefusal.None, default)));
@@ -96,19 +96,19 @@ public sealed class MachineActorTests : NodeTestKit
     public void The_gateway_responds_in_batches_and_sheds_excess_requests()
     {
         var wiring = CreateWiring(Node1, 1, options: Options(Node1) with { Settings = Fast with { MaxRequestsInFlight = 2 } });
-        wiring.View = ViewOf(wiring, Node2);
+        wiring.State.View = ViewOf(wiring, Node2);
         var gateway = Sys.ActorOf(Props.Create(() => new ClientGateway(wiring)));
         gateway.Tell(new ClientRequests(Batch((11, Get(TestKey)), (12, Put(TestKey, "v")), (13, Get(TestKey)))), TestActor);
         Assert.IsType<Overloaded>(Assert.Single(Outcomes(), static o => o.Correlation == 13).Outcome);
-        var asks = Probe(wiring.Coordinator).ExpectMsg<AskBatch>().Requests;
+        var asks = Probe(wiring.Actors.Coordinator).ExpectMsg<SubmissionBatch>().Requests;
         Assert.Equal([Get(TestKey), Put(TestKey, "v")], asks.Select(static a => a.Request), new SameRequest());
-        foreach (var ask in asks) ask.Answer.Complete(NotFound.Nothing);
+        foreach (var ask in asks) ask.Receiver.Complete(NotFound.Nothing);
         var completed = Outcomes();
         while (completed.Count < 2) completed.AddRange(Outcomes());
         Assert.Equal([11UL, 12UL], completed.Select(static o => o.Correlation).Order());
 
         gateway.Tell(new ClientRequests(new byte[] { 9, 9 }), TestActor);
-        AwaitAssert(() => Assert.Equal(1, wiring.Counters()[CounterNames.InputsRefused]));
+        AwaitAssert(() => Assert.Equal(1, wiring.Telemetry.Counters()[CounterNames.InputsRefused]));
         gateway.Tell(new RingRequest(null), TestActor);
         var ring = ExpectMsg<RingSnapshot>();
         Assert.Equal(wiring.Founding, ring.Founding);
@@ -128,7 +128,7 @@ public sealed class MachineActorTests : NodeTestKit
         Assert.Null(wiring.Requests.PeekRejection());
         wiring.Requests.Limit = 1;
         Assert.Contains("The request had no effect", wiring.Requests.Enter()!.Sentence);
-        Assert.Equal((3L, 3L), (wiring.Counters()[CounterNames.ShedAtDoor], wiring.Counters()[CounterNames.Rejected]));
+        Assert.Equal((3L, 3L), (wiring.Telemetry.Counters()[CounterNames.ShedAtDoor], wiring.Telemetry.Counters()[CounterNames.Rejected]));
     }
 
     [Fact]
@@ -137,10 +137,10 @@ public sealed class MachineActorTests : NodeTestKit
         var gateway = Sys.ActorOf(Props.Create(() => new ClientGateway(Wiring)));
         var put = Put(TestKey, new string('x', 200_000));
         foreach (var chunk in Chunks.Split(1, Batch((5, put)), room: 0)) gateway.Tell(new ClientChunk(chunk), TestActor);
-        var ask = Assert.Single(Probe(Wiring.Coordinator).ExpectMsg<AskBatch>().Requests);
+        var ask = Assert.Single(Probe(Wiring.Actors.Coordinator).ExpectMsg<SubmissionBatch>().Requests);
         var value = Assert.IsType<PutRequest>(ask.Request).Value;
         Assert.Equal(put.Value, value);
-        ask.Answer.Complete(new Found([new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, value)], default));
+        ask.Receiver.Complete(new Found([new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, value)], default));
         var assembler = new ChunkAssembler<int>(1 << 20, 1 << 20, TimeSpan.FromSeconds(1));
         byte[]? whole = null;
         while (whole is null) assembler.Add(0, ExpectMsg<ClientChunk>().Bytes.Span, default, out whole, out _);

@@ -52,18 +52,15 @@ public abstract class NodeTestKit : TestKit
     };
 
     private protected NodeWiring CreateWiring(
-        NodeId self, ulong incarnation, ulong identity = 7, DynamoActorOptions? options = null, IStorageEngine? store = null) => new(
+        NodeId self, ulong incarnation, ulong identity = 7, DynamoActorOptions? options = null, IStorageEngine? store = null,
+        Task<NodeActors>? actors = null) => new(
         options ?? Options(self), store ?? new MemoryEngine(), new NodeClock(TimeProvider.System), new NodeIdentity(identity, incarnation),
-        log: nodeEvent => LineLogger.Write(Sys, nodeEvent))
-    {
-        Link = TestProbe("link"),
-        RingActor = TestProbe("ring"),
-        Coordinator = TestProbe("coordinator"),
-        Handoff = TestProbe("handoff"),
-        Sync = TestProbe("anti-entropy"),
-        Lister = TestProbe("lister"),
-        Islands = TestProbe("islands"),
-    };
+        actors ?? Task.FromResult(Probes()), log: nodeEvent => LineLogger.Write(Sys, nodeEvent));
+
+    private protected NodeActors Probes() => new(
+        Peers: NewProbe(), ReplicaRouter: NewProbe(), Lister: NewProbe(), Coordinator: NewProbe(), Handoff: NewProbe(),
+        Sync: NewProbe(), Rehoming: ActorRefs.Nobody, Reaper: ActorRefs.Nobody, ClusterJoin: NewProbe(),
+        RemoteCluster: ActorRefs.Nobody, Ring: NewProbe());
 
     private protected ClusterView ViewOf(NodeWiring wiring, params NodeId[] reachable) => ViewOf(wiring, [Node2, Node3], reachable);
 
@@ -74,7 +71,7 @@ public abstract class NodeTestKit : TestKit
 
     private readonly Dictionary<IActorRef, TestProbe> _probes = [];
 
-    private IActorRef TestProbe(string name)
+    private IActorRef NewProbe()
     {
         var probe = CreateTestProbe();
         _probes[probe.Ref] = probe;

@@ -61,11 +61,11 @@ public sealed class RingTests : NodeTestKit
     {
         var ring = await StartRing(Wiring);
         Assert.False(Wiring.View!.IsReachable(Node2));
-        ring.Tell(new Heard(Node2));
-        Probe(Wiring.Coordinator).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
-        Probe(Wiring.Coordinator).FishForMessage<ClusterView>(static v => !v.IsReachable(Node2));
-        Probe(Wiring.Handoff).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
-        Probe(Wiring.Sync).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
+        ring.Tell(new PeerActive(Node2));
+        Probe(Wiring.Actors.Coordinator).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
+        Probe(Wiring.Actors.Coordinator).FishForMessage<ClusterView>(static v => !v.IsReachable(Node2));
+        Probe(Wiring.Actors.Handoff).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
+        Probe(Wiring.Actors.Sync).FishForMessage<ClusterView>(static v => v.IsReachable(Node2));
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class RingTests : NodeTestKit
     {
         var ring = await StartRing(Wiring);
         using var allQueued = new ManualResetEventSlim();
-        ring.Tell(new AskMembership((_, _) => allQueued.Wait()));
+        ring.Tell(new RunOnRing((_, _) => allQueued.Wait()));
         var changed = BucketProperties.Standard with { AllowMult = false };
         var settings = Enumerable.Range(0, 100).Select(i => Set(ring, $"tenant{i}", changed)).ToList();
         // An invalid change does not affect the rest of the batch.
@@ -96,7 +96,7 @@ public sealed class RingTests : NodeTestKit
         Assert.All(await Task.WhenAll(settings), static error => Assert.Equal("", error));
         Assert.NotEqual("", await rejected);
         Assert.All(Enumerable.Range(0, 100), i => Assert.Equal(changed, Wiring.View!.PropertiesOf($"tenant{i}")));
-        var gossiped = (ToNodes)Probe(Wiring.Link).FishForMessage(static m => m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState));
+        var gossiped = (ToNodes)Probe(Wiring.Actors.Peers).FishForMessage(static m => m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState));
         Assert.Equal([Node2, Node3], gossiped.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
     }
 

@@ -24,10 +24,10 @@ public sealed class SerializerTests : TestKit
 
     public static TheoryData<object, int, string> Envelopes => new()
     {
-        { new LinkFrame(Payload), DynamoSerializer.Id, "f" },
-        { new LinkChunk(Payload), DynamoSerializer.Id, "k" },
-        { new LinkHello(Payload), DynamoSerializer.Id, "h" },
-        { new LinkRefusal(Payload), DynamoSerializer.Id, "r" },
+        { new PeerFrame(Payload), DynamoSerializer.Id, "f" },
+        { new PeerChunk(Payload), DynamoSerializer.Id, "k" },
+        { new HelloFrame(Payload), DynamoSerializer.Id, "h" },
+        { new RejectionFrame(Payload), DynamoSerializer.Id, "r" },
         { new ClientRequests(Payload), ClientProtocol.SerializerId, "q" },
         { new ClientReplies(Payload), ClientProtocol.SerializerId, "a" },
         { new ClientChunk(Payload), ClientProtocol.SerializerId, "k" },

@@ -14,7 +14,7 @@ internal sealed class MerkleSyncWorker : MachineActor
     private readonly SyncWorker _worker;
 
     public MerkleSyncWorker(NodeWiring wiring)
-        : this(wiring, wiring.Machines.CreateSyncWorker(wiring.Backup, () => wiring.Keys.Contexts))
+        : this(wiring, wiring.Machines.CreateSyncWorker(wiring.State.Backup, () => wiring.State.Keys.Contexts))
     {
     }
 
@@ -25,28 +25,30 @@ internal sealed class MerkleSyncWorker : MachineActor
     {
         switch (message)
         {
-            case Repair repair:
-                _worker.Repair(now);
-                repair.Begun.Give(_worker.Progress);
+            case QueryRepair query:
+                if (query.Start) _worker.Repair(now);
+                query.Result.TrySetResult(_worker.Progress);
                 return true;
             case CheckLink:
-                var linked = _worker.Link;
-                Wiring.Telemetry.Linked = (linked is { Problem.Length: > 0 } && Wiring.RemoteClusterError is { Length: > 0 } trouble
-                    ? linked with { Problem = $"{linked.Problem} {trouble}" } : linked, linked?.BehindAt(now) ?? default);
+                var progress = _worker.Link;
+                if (progress is { Problem.Length: > 0 } && Wiring.State.RemoteClusterError is { } error)
+                    progress = progress with { Problem = $"{progress.Problem} {error}" };
+                Wiring.Telemetry.Linked = (progress, progress?.BehindAt(now) ?? default);
                 return true;
             case QueryLinkBarrier query:
                 query.Result.TrySetResult(_worker.LinkBarrier(query.Start, now, Effects));
-                return true;
-            case RepairProgress asked:
-                asked.Answer.Give(_worker.Progress);
                 return true;
             default:
                 return false;
         }
     }
 
-    protected override void OnStep() => Wiring.Restore = _worker.Restore;
+    protected override void OnStep() => Wiring.State.Restore = _worker.Restore;
 }
+
+/// <summary>A request for the progress of anti-entropy, after starting a full repair if requested.</summary>
+internal sealed record QueryRepair(bool Start, TaskCompletionSource<SyncProgress> Result)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>A request for the status of the replication barrier, after starting a new one if requested.</summary>
 internal sealed record QueryLinkBarrier(bool Start, TaskCompletionSource<LinkBarrierStatus> Result)

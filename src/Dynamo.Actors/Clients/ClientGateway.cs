@@ -25,8 +25,8 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly RemoteListings _listings;
     private readonly Action _flush;
-    private ulong _transfers;
-    private bool _flushing;
+    private ulong _lastTransferId;
+    private bool _isFlushScheduled;
 
     public ClientGateway(NodeWiring wiring)
     {
@@ -53,24 +53,24 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
                 Enqueue(outcome.Client, outcome.Correlation, outcome.Outcome);
                 break;
             case RemotePage page:
-                _listings.On(page);
+                _listings.OnPage(page);
                 break;
             case Flush:
-                _flushing = false;
+                _isFlushScheduled = false;
                 foreach (var (client, batch) in _batches) Send(client, batch);
                 // Clients never disconnect explicitly, so retained entries would leak.
                 _batches.Clear();
                 break;
             case ClientChunk chunk:
-                _assembler.Add(Sender, chunk.Bytes.Span, _wiring.Clock.Now, out var whole, out var error);
-                if (error.Length > 0) _rejections.Note("a chunk", Sender.Path.Address.ToString(), error);
+                if (_assembler.Add(Sender, chunk.Bytes.Span, _wiring.Clock.Now, out var whole) is { } error)
+                    _rejections.Rejected("a chunk", Sender.Path.Address.ToString(), error.Message);
                 else if (whole is not null) OnRequests(whole);
                 break;
             case RingRequest request when _wiring.View is { } view:
                 Sender.Tell(Snapshot(view, request.Known));
                 break;
             case RemoteClusterFrame frame:
-                _wiring.Abroad.Forward(frame);
+                _wiring.Actors.RemoteCluster.Forward(frame);
                 break;
             case ExpireChunks:
                 _assembler.Expire(_wiring.Clock.Now);
@@ -83,16 +83,16 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     {
         if (!ClientCodec.TryReadOwn(bytes, out List<(ulong Correlation, ClientRequest Request)> requests, out var error))
         {
-            _rejections.Note("a batch", Sender.Path.Address.ToString(), error);
+            _rejections.Rejected("a batch", Sender.Path.Address.ToString(), error);
             return;
         }
 
-        var asks = new List<Ask>(requests.Count);
+        var submissions = new List<Submission>(requests.Count);
         foreach (var (correlation, request) in requests)
         {
             if (request is ReadListing step)
             {
-                _listings.On(Sender, correlation, step);
+                _listings.OnRequest(Sender, correlation, step);
                 continue;
             }
 
@@ -103,10 +103,10 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
                 continue;
             }
 
-            asks.Add(_wiring.Ask(request, new GatewayAnswer(Self, Sender, correlation, limiter)));
+            submissions.Add(_wiring.Submission(request, new GatewayReceiver(Self, Sender, correlation, limiter)));
         }
 
-        if (asks.Count > 0) _wiring.Coordinator.Tell(new AskBatch(asks));
+        if (submissions.Count > 0) _wiring.Actors.Coordinator.Tell(new SubmissionBatch(submissions));
     }
 
     private void Enqueue(IActorRef client, ulong correlation, Outcome outcome)
@@ -114,7 +114,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         // A large outcome is sent on its own, which saves a copy and does not delay the batch.
         if (BytesOf(outcome) >= Outbox.FullBytes)
         {
-            Begin(1);
+            BeginReply(1);
             ClientCodec.Write(_writer, correlation, outcome);
             Send(client, hasPages: false);
             return;
@@ -131,21 +131,21 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             _batches.Remove(client);
         }
 
-        if (_flushing || _batches.Count == 0) return;
-        _flushing = true;
+        if (_isFlushScheduled || _batches.Count == 0) return;
+        _isFlushScheduled = true;
         // Runs after the work already queued on the dispatcher, much of which produces more responses.
         Context.Dispatcher.Schedule(_flush);
     }
 
     private void Send(IActorRef client, Batch batch) => batch.Outcomes.Flush((count, entries) =>
     {
-        Begin(count);
+        BeginReply(count);
         _writer.Raw(entries);
         Send(client, batch.HasPages);
         return true;
     });
 
-    private void Begin(int count)
+    private void BeginReply(int count)
     {
         _writer.Clear();
         ClientCodec.WriteReplyHead(_writer, VersionOf(_wiring.View), count);
@@ -160,7 +160,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             return;
         }
 
-        foreach (var chunk in Chunks.Split(++_transfers, _writer.WrittenMemory, room: 0))
+        foreach (var chunk in Chunks.Split(++_lastTransferId, _writer.WrittenMemory, room: 0))
             client.Tell(new ClientChunk(chunk) { MayBePassed = true }, Self);
     }
 
@@ -175,7 +175,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     // Reports the settled ring: nodes may disagree about a pending one, and a stale ring only costs a hop.
     private RingSnapshot Snapshot(ClusterView view, ulong? known)
     {
-        var (peers, version, ring) = (_wiring.Peers, VersionOf(view), view.Rings?.Settled.Ring ?? view.Ring);
+        var (peers, version, ring) = (_wiring.State.Peers, VersionOf(view), view.Rings?.Settled.Ring ?? view.Ring);
         return new RingSnapshot(
             _wiring.Founding, version,
             [.. ring.Members.Select(m => new RingSnapshot.Node(
@@ -201,106 +201,5 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
     private sealed class ExpireChunks : INoSerializationVerificationNeeded
     {
         public static readonly ExpireChunks Instance = new();
-    }
-}
-
-/// <summary>A page or the final outcome of a listing, sent to the gateway.</summary>
-internal sealed record RemotePage(RemoteListings.Reading Of, Outcome Outcome) : INoSerializationVerificationNeeded;
-
-/// <summary>The listings that remote clients are reading from this node, one page per request.</summary>
-/// <remarks>Runs inside the gateway actor; <c>respond</c> sends a client an outcome with a correlation id.</remarks>
-internal sealed class RemoteListings(NodeWiring wiring, IActorRef gateway, Action<IActorRef, ulong, Outcome> respond)
-{
-    private static readonly NotReady Unknown = new(
-        "The listing is not known here: the node has restarted, or the listing has not been read for "
-        + $"{ListCoordinator.ReaderPatience.TotalMinutes} minutes.");
-
-    private readonly Dictionary<ulong, Reading> _open = [];
-
-    /// <summary>Handles a client's request to start, continue or cancel a listing.</summary>
-    public void On(IActorRef client, ulong correlation, ReadListing step)
-    {
-        _open.TryGetValue(step.Listing, out var reading);
-        switch (step.Step)
-        {
-            case ListingStep.Begin:
-                if (reading is not null) Leave(step.Listing, reading);
-                _open[step.Listing] = reading = new Reading(step.Listing);
-                reading.BeginRequest(client, correlation);
-                reading.Pages = new PagesAnswer(page => gateway.Tell(new RemotePage(reading, page)));
-                var request = new ListRequest(step.Bucket) { WaitsForReader = true };
-                wiring.Coordinator.Tell(wiring.Ask(request, reading.Pages));
-                break;
-            case ListingStep.Continue when reading is not null:
-                reading.BeginRequest(client, correlation);
-                if (reading.FinalOutcome is { } ended) End(reading, ended);
-                else wiring.Coordinator.Tell(new ReadNextPage(reading.Pages!));
-                break;
-            case ListingStep.Continue:
-                respond(client, correlation, Unknown);
-                break;
-            case ListingStep.Cancel:
-                if (reading is not null) Leave(step.Listing, reading);
-                respond(client, correlation, new Listing(step.Bucket, [], Last: true));
-                break;
-        }
-    }
-
-    /// <summary>Handles a page from the coordinator.</summary>
-    public void On(RemotePage page)
-    {
-        var reading = page.Of;
-        // The listing has been cancelled in the meantime.
-        if (_open.GetValueOrDefault(reading.Number) != reading) return;
-        if (page.Outcome is Listing { Last: false }) respond(reading.Client, reading.CompleteRequest(), page.Outcome);
-        else if (reading.HasPendingRequest) End(reading, page.Outcome);
-        else reading.FinalOutcome = page.Outcome;
-    }
-
-    /// <summary>Cancels the listings of clients that have disconnected.</summary>
-    public void Expire()
-    {
-        var left = _open.Where(static r => ClientDoor.HasGone(r.Value.Client)).ToList();
-        foreach (var (number, reading) in left) Leave(number, reading);
-    }
-
-    private void End(Reading reading, Outcome outcome)
-    {
-        _open.Remove(reading.Number);
-        respond(reading.Client, reading.CompleteRequest(), outcome);
-    }
-
-    private void Leave(ulong number, Reading reading)
-    {
-        _open.Remove(number);
-        if (reading.FinalOutcome is null) wiring.Coordinator.Tell(new CancelNodeListing(reading.Pages!));
-    }
-
-    /// <summary>An open listing and its client.</summary>
-    internal sealed class Reading(ulong number)
-    {
-        private ulong _correlation;
-
-        public ulong Number => number;
-
-        public IActorRef Client { get; private set; } = ActorRefs.Nobody;
-
-        /// <summary>Whether the client is waiting for a page.</summary>
-        public bool HasPendingRequest { get; private set; }
-
-        public PagesAnswer? Pages { get; set; }
-
-        /// <summary>The final outcome, if it arrived while no request was pending; otherwise null.</summary>
-        public Outcome? FinalOutcome { get; set; }
-
-        public void BeginRequest(IActorRef client, ulong correlation) =>
-            (Client, _correlation, HasPendingRequest) = (client, correlation, true);
-
-        /// <summary>Completes the pending request and returns its correlation id.</summary>
-        public ulong CompleteRequest()
-        {
-            HasPendingRequest = false;
-            return _correlation;
-        }
     }
 }

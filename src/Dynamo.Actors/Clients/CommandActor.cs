@@ -56,7 +56,7 @@ internal sealed class CommandActor(NodeWiring wiring) : UntypedActor
     // The request's arrival time is taken here. Admission control measures the node's own queues from that time, and
     // waiting behind the sender's earlier commands is not a sign that the node is overloaded.
     private void Start(PendingCommand pending) =>
-        wiring.Coordinator.Tell(wiring.Ask(pending.Command.ToRequest(), pending));
+        wiring.Actors.Coordinator.Tell(wiring.Submission(pending.Command.ToRequest(), pending));
 
     private void StartNext(PendingCommand done)
     {

@@ -10,10 +10,10 @@ namespace Dynamo.Actors;
 internal sealed class CoordinatorActor : MachineActor
 {
     private readonly Coordinator _coordinator;
-    private readonly Dictionary<RequestId, IOutcomeReceiver> _answers = [];
+    private readonly Dictionary<RequestId, IOutcomeReceiver> _receivers = [];
 
     public CoordinatorActor(NodeWiring wiring)
-        : this(wiring, wiring.Machines.CreateCoordinator(wiring.Keys.Contexts))
+        : this(wiring, wiring.Machines.CreateCoordinator(wiring.State.Keys.Contexts))
     {
     }
 
@@ -27,21 +27,21 @@ internal sealed class CoordinatorActor : MachineActor
             case FromNodeBatch batch:
                 foreach (var m in batch.Messages) _coordinator.OnMessage(batch.From, m, now, Effects);
                 return true;
-            case Ask ask:
-                Request(ask, now);
+            case Submission submission:
+                Request(submission, now);
                 return true;
-            case AskBatch batch:
-                foreach (var ask in batch.Requests) Request(ask, now);
+            case SubmissionBatch batch:
+                foreach (var submission in batch.Requests) Request(submission, now);
                 return true;
-            case ClusterKeys keys:
-                _coordinator.Take(keys.Contexts);
+            case KeysChanged changed:
+                _coordinator.Take(changed.Keys.Contexts);
                 return true;
             case ReadNextPage read:
                 _coordinator.ReadOn(read.Listing.Request, now, Effects);
                 return true;
-            case CancelNodeListing left:
-                _answers.Remove(left.Listing.Request);
-                _coordinator.Leave(left.Listing.Request, now, Effects);
+            case CancelNodeListing cancel:
+                _receivers.Remove(cancel.Listing.Request);
+                _coordinator.Leave(cancel.Listing.Request, now, Effects);
                 return true;
             default:
                 return false;
@@ -50,16 +50,16 @@ internal sealed class CoordinatorActor : MachineActor
 
     protected override void OnStep()
     {
-        Wiring.RequestsInFlight = _coordinator.InFlight;
+        Wiring.Telemetry.RequestsInFlight = _coordinator.InFlight;
         Wiring.Requests.Limit = _coordinator.DoorLimit;
-        Wiring.BackgroundShare = _coordinator.Background.Share;
+        Wiring.State.BackgroundShare = _coordinator.Background.Share;
     }
 
     protected override void OnReply(RequestId request, Outcome outcome)
     {
-        if (!_answers.TryGetValue(request, out var answer)) return;
-        if (outcome is not Listing { Last: false }) _answers.Remove(request);
-        answer.Complete(outcome);
+        if (!_receivers.TryGetValue(request, out var receiver)) return;
+        if (outcome is not Listing { Last: false }) _receivers.Remove(request);
+        receiver.Complete(outcome);
     }
 
     protected override void PostStop()
@@ -69,16 +69,16 @@ internal sealed class CoordinatorActor : MachineActor
         foreach (var effect in last.List)
             if (effect is Effect.Reply reply) OnReply(reply.Request, reply.Outcome);
         // Requests that never reached the state machine.
-        foreach (var answer in _answers.Values) answer.Complete(new NotReady($"{Wiring.Self} is stopping."));
+        foreach (var receiver in _receivers.Values) receiver.Complete(new NotReady($"{Wiring.Self} is stopping."));
         base.PostStop();
     }
 
-    private void Request(Ask ask, Instant now)
+    private void Request(Submission submission, Instant now)
     {
-        var arrival = new Arrival(ask.At ?? now, ask.Activity is not null) { HasPassedDoor = ask.Request is not ListRequest };
-        var id = _coordinator.Request(ask.Request, now, Effects, arrival);
-        _answers[id] = ask.Answer;
-        if (ask.Answer is PagesAnswer pages) pages.Request = id;
-        Wiring.Telemetry.Follow(id, ask.Activity);
+        var arrival = new Arrival(submission.At ?? now, submission.Activity is not null) { HasPassedDoor = submission.Request is not ListRequest };
+        var id = _coordinator.Request(submission.Request, now, Effects, arrival);
+        _receivers[id] = submission.Receiver;
+        if (submission.Receiver is PageReceiver pages) pages.Request = id;
+        Wiring.Telemetry.Follow(id, submission.Activity);
     }
 }

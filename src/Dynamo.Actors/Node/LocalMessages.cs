@@ -18,7 +18,8 @@ internal sealed record FromNodeBatch(NodeId From, IReadOnlyList<Message> Message
 internal sealed record ToNodes(IReadOnlyList<Effect.Send> Messages) : INoSerializationVerificationNeeded;
 
 /// <summary>A client request and the receiver of its outcome.</summary>
-internal sealed record Ask(ClientRequest Request, IOutcomeReceiver Answer) : INoSerializationVerificationNeeded
+internal sealed record Submission(ClientRequest Request, IOutcomeReceiver Receiver)
+    : INoSerializationVerificationNeeded
 {
     /// <summary>The time of arrival at the node; null if it was not recorded.</summary>
     public Instant? At { get; init; }
@@ -27,14 +28,14 @@ internal sealed record Ask(ClientRequest Request, IOutcomeReceiver Answer) : INo
     public Activity? Activity { get; init; }
 }
 
-/// <summary>Requests of one batch of a remote client.</summary>
-internal sealed record AskBatch(IReadOnlyList<Ask> Requests) : INoSerializationVerificationNeeded;
+/// <summary>The requests in one frame from a remote client.</summary>
+internal sealed record SubmissionBatch(IReadOnlyList<Submission> Requests) : INoSerializationVerificationNeeded;
 
 /// <summary>A request for the next page of a listing.</summary>
-internal sealed record ReadNextPage(PagesAnswer Listing) : INoSerializationVerificationNeeded;
+internal sealed record ReadNextPage(PageReceiver Listing) : INoSerializationVerificationNeeded;
 
 /// <summary>The cancellation of a listing.</summary>
-internal sealed record CancelNodeListing(PagesAnswer Listing) : INoSerializationVerificationNeeded;
+internal sealed record CancelNodeListing(PageReceiver Listing) : INoSerializationVerificationNeeded;
 
 /// <summary>The completion of a state machine's write.</summary>
 /// <remarks><c>Owner</c> is the actor instance that issued it, so that a restarted actor can ignore it.</remarks>
@@ -44,7 +45,7 @@ internal sealed record Written(object Owner, WriteId Id, WriteResult Result) : I
 internal sealed record HintPending(NodeId Owner) : INoSerializationVerificationNeeded;
 
 /// <summary>A notice to the failure detector that a message arrived from a node.</summary>
-internal sealed record Heard(NodeId Node) : INoSerializationVerificationNeeded;
+internal sealed record PeerActive(NodeId Node) : INoSerializationVerificationNeeded;
 
 /// <summary>Akka.Cluster's verdict on a node.</summary>
 internal sealed record ClusterVerdict(NodeId Node, PeerVerdict Verdict) : INoSerializationVerificationNeeded;
@@ -53,17 +54,11 @@ internal sealed record ClusterVerdict(NodeId Node, PeerVerdict Verdict) : INoSer
 internal sealed record SetProperties(string Bucket, BucketProperties? Properties, TaskCompletionSource<string> Done)
     : INoSerializationVerificationNeeded;
 
-/// <summary>A request to start a full repair; the response is sent once it has started.</summary>
-internal sealed record Repair(ProgressAnswer Begun) : INoSerializationVerificationNeeded;
-
 /// <summary>The signal to update the linked cluster's replication lag in the node's telemetry.</summary>
 internal sealed class CheckLink : INoSerializationVerificationNeeded
 {
     public static readonly CheckLink Instance = new();
 }
-
-/// <summary>A query for the progress of anti-entropy and of any repair.</summary>
-internal sealed record RepairProgress(ProgressAnswer Answer) : INoSerializationVerificationNeeded;
 
 /// <summary>The receiver of a request's outcome; a listing delivers one outcome per page.</summary>
 internal interface IOutcomeReceiver
@@ -72,8 +67,8 @@ internal interface IOutcomeReceiver
 }
 
 /// <summary>A caller in this process that awaits one outcome.</summary>
-/// <param name="ended">An optional callback, invoked once the outcome is set.</param>
-internal sealed class TaskAnswer(Action<IOutcomeReceiver>? ended = null) : IOutcomeReceiver
+/// <param name="onCompleted">An optional callback, invoked once the outcome is set.</param>
+internal sealed class TaskReceiver(Action<IOutcomeReceiver>? onCompleted = null) : IOutcomeReceiver
 {
     // Keeps the caller's continuation off the coordinator's thread.
     private readonly TaskCompletionSource<Outcome> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -82,34 +77,24 @@ internal sealed class TaskAnswer(Action<IOutcomeReceiver>? ended = null) : IOutc
 
     public void Complete(Outcome outcome)
     {
-        if (_source.TrySetResult(outcome)) ended?.Invoke(this);
+        if (_source.TrySetResult(outcome)) onCompleted?.Invoke(this);
     }
 }
 
 /// <summary>The receiver of a listing's pages.</summary>
-/// <param name="take">Called with each page on the coordinator's thread, which it must not block.</param>
-internal sealed class PagesAnswer(Action<Outcome> take) : IOutcomeReceiver
+/// <param name="onPage">Called with each page on the coordinator's thread, which it must not block.</param>
+internal sealed class PageReceiver(Action<Outcome> onPage) : IOutcomeReceiver
 {
     /// <summary>The request id; accessed only by the coordinator.</summary>
     public RequestId Request { get; set; }
 
-    public void Complete(Outcome outcome) => take(outcome);
-}
-
-/// <summary>A caller in this process that awaits the progress of anti-entropy.</summary>
-internal sealed class ProgressAnswer
-{
-    // Keeps the caller's continuation off the worker's thread.
-    private readonly TaskCompletionSource<SyncProgress> _source = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public Task<SyncProgress> Task => _source.Task;
-
-    public void Give(SyncProgress progress) => _source.TrySetResult(progress);
+    public void Complete(Outcome outcome) => onPage(outcome);
 }
 
 /// <summary>Returns an outcome to a remote client through the gateway, and releases its admission slot.</summary>
 /// <remarks><c>limiter</c> is null for a listing, which holds no slot.</remarks>
-internal sealed class GatewayAnswer(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter) : IOutcomeReceiver
+internal sealed class GatewayReceiver(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter)
+    : IOutcomeReceiver
 {
     public void Complete(Outcome outcome)
     {

@@ -11,20 +11,22 @@ namespace Dynamo.Actors;
 /// </remarks>
 /// <param name="wiring">The state shared by the node's actors.</param>
 /// <param name="machine">The state machine, owned by this actor.</param>
-/// <param name="isOneOfMany">Whether hundreds of such actors exist, which then share per-thread buffers.</param>
-internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneOfMany = false) : UntypedActor
+/// <param name="sharesBuffers">Whether to use per-thread buffers, because hundreds of such actors exist.</param>
+internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool sharesBuffers = false) : UntypedActor
 {
     private const double MinDelayMs = 1, MaxDelayMs = 24 * 60 * 60 * 1_000;
-    private readonly MachineScratch? _ownScratch = isOneOfMany ? null : new MachineScratch();
+    private readonly EffectBuffers? _ownBuffers = sharesBuffers ? null : new EffectBuffers();
     private Timer? _timer;
     private Instant _timerDeadline = Instant.Never;
+
+    // The store rejects a write if another has failed since the state machine read the data that it is based on.
     private long _failuresBeforeInput;
 
     protected NodeWiring Wiring { get; } = wiring;
 
-    private MachineScratch Scratch => _ownScratch ?? MachineScratch.Shared;
+    private EffectBuffers Buffers => _ownBuffers ?? EffectBuffers.Shared;
 
-    protected Effects Effects => Scratch.Effects;
+    protected Effects Effects => Buffers.Effects;
 
     /// <summary>Handles a message specific to the subclass; returns false if it is not recognised.</summary>
     protected virtual bool OnInput(object message, Instant now) => false;
@@ -48,7 +50,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
     }
 
     /// <summary>Called when the node must restart with an empty store that holds only the given changes.</summary>
-    protected virtual void OnStartOver(IReadOnlyList<StoreChange> first)
+    protected virtual void OnStartOver(IReadOnlyList<StoreChange> initialContent)
     {
     }
 
@@ -58,9 +60,9 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
         if (Wiring.Store.IsImmediate)
         {
             // The callback runs before Enqueue returns, so the mailbox can be skipped.
-            var scratch = Scratch;
-            scratch.Writing = id;
-            Wiring.Store.Enqueue(changes, scratch.RecordWriteResult, _failuresBeforeInput);
+            var buffers = Buffers;
+            buffers.Writing = id;
+            Wiring.Store.Enqueue(changes, buffers.RecordWriteResult, _failuresBeforeInput);
             return;
         }
 
@@ -138,7 +140,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
     {
         _failuresBeforeInput = Wiring.Store.FailedTransactions;
         // Another actor on this thread may have thrown and left the shared buffers dirty.
-        if (_ownScratch is null) Scratch.Clear();
+        if (_ownBuffers is null) Buffers.Clear();
     }
 
     private void Finish(Instant now)
@@ -151,20 +153,20 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
     // Loops because writes that complete synchronously can produce more effects.
     private void ApplyEffects(Instant now)
     {
-        var scratch = Scratch;
-        while (scratch.Effects.List.Count > 0)
+        var buffers = Buffers;
+        while (buffers.Effects.List.Count > 0)
         {
-            for (var i = 0; i < scratch.Effects.List.Count; i++) ApplyEffects(scratch.Effects.List[i], scratch.Outgoing);
-            scratch.Effects.Clear();
-            while (scratch.Written.TryDequeue(out var written)) machine.OnWritten(written.Id, written.Result, now, scratch.Effects);
+            for (var i = 0; i < buffers.Effects.List.Count; i++) Apply(buffers.Effects.List[i], buffers.Outgoing);
+            buffers.Effects.Clear();
+            while (buffers.Written.TryDequeue(out var written)) machine.OnWritten(written.Id, written.Result, now, buffers.Effects);
         }
 
-        if (scratch.Outgoing.Count == 0) return;
-        Wiring.Link.Tell(new ToNodes(scratch.Outgoing.ToArray()));
-        scratch.Outgoing.Clear();
+        if (buffers.Outgoing.Count == 0) return;
+        Wiring.Actors.Peers.Tell(new ToNodes(buffers.Outgoing.ToArray()));
+        buffers.Outgoing.Clear();
     }
 
-    private void ApplyEffects(Effect effect, List<Effect.Send> toOthers)
+    private void Apply(Effect effect, List<Effect.Send> outgoing)
     {
         switch (effect)
         {
@@ -172,7 +174,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
                 Wiring.Deliver(Wiring.Self, send.Message);
                 break;
             case Effect.Send send:
-                toOthers.Add(send);
+                outgoing.Add(send);
                 break;
             case Effect.Write write:
                 Write(write.Id, write.Changes);
@@ -230,15 +232,15 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool isOneO
 }
 
 /// <summary>Reusable buffers for the effects of one input; empty between inputs.</summary>
-internal sealed class MachineScratch
+internal sealed class EffectBuffers
 {
     [ThreadStatic]
-    private static MachineScratch? t_shared;
+    private static EffectBuffers? t_shared;
 
-    public MachineScratch() => RecordWriteResult = result => Written.Enqueue((Writing, result));
+    public EffectBuffers() => RecordWriteResult = result => Written.Enqueue((Writing, result));
 
     /// <summary>The calling thread's instance, shared by numerous actors for CPU cache locality.</summary>
-    public static MachineScratch Shared => t_shared ??= new MachineScratch();
+    public static EffectBuffers Shared => t_shared ??= new EffectBuffers();
 
     public Effects Effects { get; } = new();
 

@@ -5,29 +5,29 @@ using Dynamo.Storage;
 namespace Dynamo.Actors;
 
 /// <summary>Distinguishes processes that use the same node name, by store id and incarnation.</summary>
-/// <param name="Identity">The store id (<see cref="StoreInfo"/>), generated at random for an empty store.</param>
+/// <param name="StoreId">The store id (<see cref="StoreInfo"/>), generated at random for an empty store.</param>
 /// <param name="Incarnation">A number that increases with each start on the same data directory.</param>
-internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
+internal sealed record NodeIdentity(ulong StoreId, ulong Incarnation)
 {
     private const string BootstrapEntry = "founding";
 
     /// <summary>Reads or generates the store id, persists a new incarnation and binds the store to a cluster.</summary>
     /// <exception cref="StoreFailedException">The write fails.</exception>
     /// <exception cref="DynamoStartException">The store belongs to another cluster.</exception>
-    public static async Task<NodeIdentity> Take(IStorageEngine store, Founding founding, Instant now)
+    public static async Task<NodeIdentity> Advance(IStorageEngine store, Founding founding, Instant now)
     {
         CheckClusterMatches(store, founding);
         var reader = new WireReader(store.Cell(StoreInfo.IdCell) is { } entry ? entry.Span : default);
-        var identity = reader.Fixed64();
+        var storeId = reader.Fixed64();
         var last = reader.Fixed64();
-        if (reader.Failed) (identity, last) = (NodeWiring.Entropy(), 0);
+        if (reader.Failed) (storeId, last) = (NodeWiring.Entropy(), 0);
         // The counter guards against a clock that was set back, and the clock against a lost data directory.
-        var next = new NodeIdentity(identity, Math.Max((ulong)now.Microseconds, last + 1));
+        var next = new NodeIdentity(storeId, Math.Max((ulong)now.Microseconds, last + 1));
         var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var cluster = new WireWriter();
         founding.Write(cluster);
         store.Enqueue(
-            [StoreInfo.Assign(next.Identity, next.Incarnation), new StoreChange.PutCell(BootstrapEntry, cluster.ToArray())],
+            [StoreInfo.Assign(next.StoreId, next.Incarnation), new StoreChange.PutCell(BootstrapEntry, cluster.ToArray())],
             written.SetResult);
         var result = await written.Task.ConfigureAwait(false);
         return result.Ok ? next : throw new StoreFailedException(result.Error!);
@@ -44,7 +44,7 @@ internal sealed record NodeIdentity(ulong Identity, ulong Incarnation)
             throw new DynamoStartException(
                 $"This node belongs to the cluster {stored.ClusterName} with the id {stored.ClusterId}, and the "
                 + $"configuration describes another one with the id {founding.ClusterId}: its name, partitions, "
-                + "target-n-val or first members differ.");
+                + "target-n-val or initial members differ.");
     }
 }
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Dynamo.Core;
@@ -7,37 +6,28 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Actors;
 
-/// <summary>The state and actor references shared by a node's actors; routes local messages.</summary>
-/// <remarks><see cref="DynamoRoot"/> sets the references before any actor receives a message.</remarks>
+/// <summary>The immutable set of services that a node's actors share; routes local messages.</summary>
 internal sealed class NodeWiring : IMailboxes
 {
     private readonly Ring _initialRing;
-    private volatile ClusterView? _view;
-    private volatile ImmutableSortedDictionary<NodeId, PeerUrls> _peers =
-        ImmutableSortedDictionary<NodeId, PeerUrls>.Empty;
-
-    private volatile ClusterKeys _keys = null!;
-    private volatile string _httpUrl = "", _remoteClusterError = "";
-    private volatile IReadOnlyList<RefusedNode> _rejected = [];
-    private volatile RestoreProgress? _restore;
-    private double _backgroundShare = 1;
+    private readonly Task<NodeActors> _actors;
 
     public NodeWiring(
-        DynamoActorOptions options, IStorageEngine store, NodeClock clock, NodeIdentity identity, IStorageEngine? backup = null,
-        Action<NodeEvent>? log = null)
+        DynamoActorOptions options, IStorageEngine store, NodeClock clock, NodeIdentity identity,
+        Task<NodeActors> actors, IStorageEngine? backup = null, Action<NodeEvent>? log = null)
     {
-        Backup = backup;
+        (Options, Store, Clock, Identity, _actors) = (options, store, clock, identity, actors);
         Telemetry = new NodeTelemetry(
-            options.Self, options.Founding, "akka", store, new TelemetryOptions { Log = log, TraceKeys = options.TraceKeys });
-        Options = options;
-        Store = store;
-        Clock = clock;
-        Identity = identity;
-        _initialRing = options.Founding.ToRing();
+            Self, Founding, "akka", store, new TelemetryOptions { Log = log, TraceKeys = options.TraceKeys });
+        State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);
+        _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
-        Keys = new ClusterKeys(options.Founding, [options.ClusterKey, .. options.OtherClusterKeys]);
         Requests = new RequestLimiter(this);
-        Machines = new NodeMachines(options.Self, options.Founding, store, options.Settings, Entropy) { View = () => View, BackgroundShare = () => BackgroundShare };
+        Machines = new NodeMachines(Self, Founding, store, Settings, Entropy)
+        {
+            View = () => State.View,
+            BackgroundShare = () => State.BackgroundShare,
+        };
     }
 
     public DynamoActorOptions Options { get; }
@@ -45,13 +35,6 @@ internal sealed class NodeWiring : IMailboxes
     public NodeId Self => Options.Self;
 
     public Founding Founding => Options.Founding;
-
-    /// <summary>The current cluster keys; the link and coordinator actors are notified of changes.</summary>
-    public ClusterKeys Keys
-    {
-        get => _keys;
-        set => _keys = value;
-    }
 
     public NodeSettings Settings => Options.Settings;
 
@@ -71,103 +54,21 @@ internal sealed class NodeWiring : IMailboxes
     /// <summary>Admission control for client requests.</summary>
     public RequestLimiter Requests { get; }
 
-    /// <summary>The share of capacity left for background work, as published by the coordinator.</summary>
-    public double BackgroundShare
-    {
-        get => Volatile.Read(ref _backgroundShare);
-        set => Volatile.Write(ref _backgroundShare, value);
-    }
-
     /// <summary>The factory and message router for the node's state machines.</summary>
     public NodeMachines Machines { get; }
 
-    public IActorRef Link { get; set; } = ActorRefs.Nobody;
+    /// <summary>The node's actors. One that starts early waits here until its parent has created the rest.</summary>
+    public NodeActors Actors => _actors.GetAwaiter().GetResult();
 
-    public IActorRef RingActor { get; set; } = ActorRefs.Nobody;
+    /// <summary>The values that change while the node runs.</summary>
+    public NodeState State { get; }
 
-    public IActorRef Coordinator { get; set; } = ActorRefs.Nobody;
+    /// <inheritdoc cref="NodeState.View"/>
+    public ClusterView? View => State.View;
 
-    public IActorRef Handoff { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Sync { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Rehoming { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Reaper { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Lister { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Islands { get; set; } = ActorRefs.Nobody;
-
-    public IActorRef Abroad { get; set; } = ActorRefs.Nobody;
-
-    /// <summary>Completes with the store's initial content when the node must restart with an empty store.</summary>
-    public TaskCompletionSource<IReadOnlyList<StoreChange>> StartsOver { get; } =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    /// <summary>The last published cluster view; null before the first.</summary>
-    public ClusterView? View
-    {
-        get => _view;
-        set
-        {
-            _view = value;
-            if (value is not null) Telemetry.OnView(value);
-        }
-    }
-
-    /// <summary>The nodes' addresses, as known to <see cref="LinkActor"/>.</summary>
-    public ImmutableSortedDictionary<NodeId, PeerUrls> Peers
-    {
-        get => _peers;
-        set => _peers = value;
-    }
-
-    /// <summary>The backup that the node is being restored from; null for none.</summary>
-    public IStorageEngine? Backup { get; private set; }
-
-    /// <summary>Completes when the backup is no longer being read.</summary>
-    public TaskCompletionSource Restored { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    public RestoreProgress? Restore
-    {
-        get => _restore;
-        set
-        {
-            _restore = value;
-            if (value is not { IsOver: true } || Backup is null) return;
-            Backup = null;
-            Restored.TrySetResult();
-        }
-    }
-
-    /// <summary>This node's advertised HTTP URL; "" for none.</summary>
-    public string HttpUrl
-    {
-        get => _httpUrl;
-        set => _httpUrl = value;
-    }
-
-    /// <summary>The connection errors while no node of the linked cluster is reachable; otherwise "".</summary>
-    public string RemoteClusterError
-    {
-        get => _remoteClusterError;
-        set => _remoteClusterError = value;
-    }
-
-    /// <summary>The peers whose handshakes were recently rejected.</summary>
-    public IReadOnlyList<RefusedNode> Refused
-    {
-        get => _rejected;
-        set => _rejected = value;
-    }
-
-    /// <summary>Requests being coordinated here.</summary>
-    public int RequestsInFlight
-    {
-        get => Telemetry.RequestsInFlight;
-        set => Telemetry.RequestsInFlight = value;
-    }
+    /// <summary>Encodes this process's <see cref="PeerFrameHeader"/>.</summary>
+    public byte[] FrameHeader(string address) =>
+        PeerFrameHeader.Encode(State.Keys.PrimaryHash, Identity.StoreId, Identity.Incarnation, Self, address);
 
     /// <summary>Returns a random number.</summary>
     public static ulong Entropy() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
@@ -178,10 +79,11 @@ internal sealed class NodeWiring : IMailboxes
     /// <summary>Publishes a cluster view to the node's actors.</summary>
     public void Publish(ClusterView view)
     {
-        View = view;
+        State.View = view;
+        Telemetry.OnView(view);
         NodeMachines.Publish(view, this);
-        Islands.Tell(view);
-        Abroad.Tell(view);
+        Actors.ClusterJoin.Tell(view);
+        Actors.RemoteCluster.Tell(view);
     }
 
     /// <summary>Counts and logs a state machine's observation.</summary>
@@ -197,24 +99,27 @@ internal sealed class NodeWiring : IMailboxes
             if (effect is Effect.Observe observe) Observe(observe.Observation);
     }
 
-    void IMailboxes.SendToReplica(PartitionId partition, NodeId from, Message message) => Replicas.Tell(new ReplicaInput(partition, from, message));
+    void IMailboxes.SendToReplica(PartitionId partition, NodeId from, Message message) =>
+        Replicas.Tell(new ReplicaInput(partition, from, message), Actors.ReplicaRouter);
 
-    void IMailboxes.Send(MachineKind machine, NodeId from, Message message) => ActorOf(machine).Tell(new FromNode(from, message));
+    void IMailboxes.Send(MachineKind machine, NodeId from, Message message) =>
+        ActorOf(machine).Tell(new FromNode(from, message));
 
     void IMailboxes.Send(MachineKind machine, ClusterView view) => ActorOf(machine).Tell(view);
 
-    void IMailboxes.NotifyHintStored(MachineKind machine, NodeId owner) => ActorOf(machine).Tell(new HintPending(owner));
+    void IMailboxes.NotifyHintStored(MachineKind machine, NodeId owner) =>
+        ActorOf(machine).Tell(new HintPending(owner));
 
     private IActorRef ActorOf(MachineKind machine) => machine switch
     {
-        MachineKind.Gate => Link,
-        MachineKind.Ring => RingActor,
-        MachineKind.Coordinator => Coordinator,
-        MachineKind.HintMailbox => Handoff,
-        MachineKind.Sync => Sync,
-        MachineKind.Rehoming => Rehoming,
-        MachineKind.Reaper => Reaper,
-        _ => Lister,
+        MachineKind.Gate => Actors.Peers,
+        MachineKind.Ring => Actors.Ring,
+        MachineKind.Coordinator => Actors.Coordinator,
+        MachineKind.HintMailbox => Actors.Handoff,
+        MachineKind.Sync => Actors.Sync,
+        MachineKind.Rehoming => Actors.Rehoming,
+        MachineKind.Reaper => Actors.Reaper,
+        _ => Actors.Lister,
     };
 
     /// <summary>Logs an event, adding the node's name as a field.</summary>
@@ -222,21 +127,22 @@ internal sealed class NodeWiring : IMailboxes
         Telemetry.Say(new NodeEvent(level, name, source, message, [("node", Self), .. fields]));
 
     /// <summary>Logs the reload of a file that holds a secret.</summary>
-    /// <remarks><c>fault</c> is "" on success, or a clause that follows "it", such as "is empty".</remarks>
-    public void LogRenewed(string file, string fault, string successMessage)
+    /// <remarks><c>error</c> is null or empty on success, or else a clause such as "is empty".</remarks>
+    public void LogReload(string file, string? error, string successMessage)
     {
-        if (fault.Length == 0) Log(EventLevel.Info, EventNames.SecretTaken, "dynamo.node", successMessage, ("file", file));
-        else Log(EventLevel.Warning, EventNames.SecretRefused, "dynamo.node", $"The node keeps using the previous content of {file}: the file {fault}.", ("file", file));
+        var (level, name, message) = string.IsNullOrEmpty(error)
+            ? (EventLevel.Info, EventNames.SecretTaken, successMessage)
+            : (EventLevel.Warning, EventNames.SecretRefused,
+                $"The node keeps using the previous content of {file}: the file {error}.");
+        Log(level, name, "dynamo.node", message, ("file", file));
     }
 
-    public ImmutableSortedDictionary<string, long> Counters() => Telemetry.Counters();
-
     /// <summary>Wraps a newly arrived request with its arrival time and trace activity.</summary>
-    public Ask Ask(ClientRequest request, IOutcomeReceiver answer) =>
-        new(request, answer) { At = Clock.Now, Activity = Telemetry.Arrived(request) };
+    public Submission Submission(ClientRequest request, IOutcomeReceiver receiver) =>
+        new(request, receiver) { At = Clock.Now, Activity = Telemetry.Arrived(request) };
 }
 
-/// <summary>A node's addresses.</summary>
-/// <param name="Address">Its actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</param>
-/// <param name="HttpUrl">Its HTTP address, "" when not known.</param>
-internal sealed record PeerUrls(string Address, string HttpUrl);
+/// <summary>The actors of a node that other actors send messages to.</summary>
+internal sealed record NodeActors(
+    IActorRef Peers, IActorRef ReplicaRouter, IActorRef Lister, IActorRef Coordinator, IActorRef Handoff, IActorRef Sync,
+    IActorRef Rehoming, IActorRef Reaper, IActorRef ClusterJoin, IActorRef RemoteCluster, IActorRef Ring);

@@ -15,7 +15,7 @@ internal sealed class ReplicaActor : MachineActor
     }
 
     private ReplicaActor(NodeWiring wiring, Replica replica)
-        : base(wiring, replica, isOneOfMany: true) => _replica = replica;
+        : base(wiring, replica, sharesBuffers: true) => _replica = replica;
 
     protected override bool OnInput(object message, Instant now)
     {
@@ -24,12 +24,12 @@ internal sealed class ReplicaActor : MachineActor
         return true;
     }
 
-    // The store closes after all actors stop, so the seal is the partition's last write; after a supervisor restart the
-    // next write removes it. The failure count voids the seal if the write buffer loses data in the meantime.
+    // The seal is a marker of a clean shutdown. The store closes after all actors stop, so it is the partition's last
+    // write; after a supervisor restart the next write removes it. The store rejects it if a write fails before it.
     protected override void PostStop()
     {
-        var asOf = Wiring.Store.FailedTransactions;
-        if (_replica.Seal() is { } seal) Wiring.Store.Enqueue([seal], static _ => { }, asOf);
+        var failuresSoFar = Wiring.Store.FailedTransactions;
+        if (_replica.Seal() is { } seal) Wiring.Store.Enqueue([seal], static _ => { }, failuresSoFar);
         base.PostStop();
     }
 }
@@ -42,14 +42,12 @@ internal sealed class ReplicaDirectory(int partitions)
     /// <summary>The number of partitions, Q.</summary>
     public int Count => _replicas.Length;
 
-    /// <summary>The <see cref="ReplicaRouter"/>, which receives messages for partitions without an actor.</summary>
-    public IActorRef Router { get; set; } = ActorRefs.Nobody;
-
     /// <summary>Sends a message to its partition's replica, or drops it if the partition is out of range.</summary>
-    public void Tell(ReplicaInput input)
+    /// <remarks>If the replica has no actor yet, the <see cref="ReplicaRouter"/> gets the message.</remarks>
+    public void Tell(ReplicaInput input, IActorRef router)
     {
         if (input.Partition.Index >= _replicas.Length) return;
-        (Volatile.Read(ref _replicas[input.Partition.Index]) ?? Router).Tell(input);
+        (Volatile.Read(ref _replicas[input.Partition.Index]) ?? router).Tell(input);
     }
 
     public void Add(PartitionId partition, IActorRef replica) =>

@@ -24,8 +24,6 @@ internal sealed class RingActor : MachineActor
 
     protected override void PreStart()
     {
-        // Starting may send a message to this actor before its parent has stored the reference.
-        Wiring.RingActor = Self;
         base.PreStart();
         _ready.TrySetResult();
     }
@@ -36,20 +34,20 @@ internal sealed class RingActor : MachineActor
     {
         switch (message)
         {
-            case Heard heard:
-                _ring.OnHeard(heard.Node, Effects);
+            case PeerActive active:
+                _ring.OnHeard(active.Node, Effects);
                 return true;
             case ClusterVerdict verdict:
                 _ring.OnVerdict(verdict.Node, verdict.Verdict, Effects);
                 return true;
-            case AcceptanceChanged unaccepted:
-                OnRefusal(unaccepted.Refusal);
+            case AcceptanceChanged changed:
+                OnAcceptanceChanged(changed.Rejection);
                 return true;
             case SetProperties set:
                 _pendingUpdates.Add(_ring.Set(set.Bucket, set.Properties), set.Done);
                 return true;
-            case AskMembership ask:
-                ask.Answer(_ring, Effects);
+            case RunOnRing run:
+                run.Action(_ring, Effects);
                 return true;
             default:
                 return false;
@@ -58,13 +56,14 @@ internal sealed class RingActor : MachineActor
 
     protected override void OnReply(RequestId request, Outcome outcome)
     {
-        if (_pendingUpdates.Remove(request, out var done)) done.TrySetResult(outcome is NotReady { Reason: var reason } ? reason : "");
+        if (_pendingUpdates.Remove(request, out var done))
+            done.TrySetResult(outcome is NotReady { Reason: var reason } ? reason : "");
     }
 
-    protected override void OnStartOver(IReadOnlyList<StoreChange> first)
+    protected override void OnStartOver(IReadOnlyList<StoreChange> initialContent)
     {
         Wiring.Log(EventLevel.Warning, EventNames.StartsOver, "dynamo.ring", _ring.Membership.State.Absence);
-        Wiring.StartsOver.TrySetResult(first);
+        Wiring.State.ResetRequired.TrySetResult(initialContent);
     }
 
     private static ClusterViewManager LoadRing(NodeWiring wiring, TaskCompletionSource ready)
@@ -83,18 +82,21 @@ internal sealed class RingActor : MachineActor
     private static void FailStartup(TaskCompletionSource ready, StoreFailedException fault) =>
         ready.TrySetException(new DynamoStartException($"The store cannot be read: {fault.Message}"));
 
-    private void OnRefusal(string rejection)
+    private void OnAcceptanceChanged(string? rejection)
     {
-        var before = _ring.Rejection;
+        var wasAccepted = _ring.Rejection is null;
         _ring.OnRejection(rejection, Effects);
-        if (_ring.Membership.State.Absence.Length > 0 || (rejection.Length > 0) == (before.Length > 0)) return;
-        if (rejection.Length > 0) Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", $"{rejection} The node rejects requests.");
-        else Wiring.Log(EventLevel.Info, EventNames.NotAccepted, "dynamo.ring", $"{Wiring.Self} is accepted, and takes requests again.");
+        // A node that is not serving because of its membership status has already logged that.
+        if (_ring.Membership.State.Absence.Length > 0 || wasAccepted == rejection is null) return;
+        var (level, message) = rejection is null
+            ? (EventLevel.Info, $"{Wiring.Self} is accepted, and serves requests again.")
+            : (EventLevel.Warning, $"{rejection} The node rejects requests.");
+        Wiring.Log(level, EventNames.NotAccepted, "dynamo.ring", message);
     }
 }
 
 /// <summary>A callback that reads or changes the membership on the ring actor's thread.</summary>
-internal sealed record AskMembership(Action<ClusterViewManager, Effects> Answer) : INoSerializationVerificationNeeded;
+internal sealed record RunOnRing(Action<ClusterViewManager, Effects> Action) : INoSerializationVerificationNeeded;
 
 /// <summary>A snapshot of one node's view of the membership.</summary>
 /// <param name="History">All committed changes.</param>

@@ -23,30 +23,30 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
     /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
-        LinkFrame => Frame,
-        LinkChunk => Chunk,
-        LinkHello => Hello,
-        LinkRefusal => Rejection,
+        PeerFrame => Frame,
+        PeerChunk => Chunk,
+        HelloFrame => Hello,
+        RejectionFrame => Rejection,
         _ => throw UnsupportedType(o),
     };
 
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => obj switch
     {
-        LinkFrame m => ArrayOf(m.Bytes),
-        LinkChunk m => ArrayOf(m.Bytes),
-        LinkHello m => ArrayOf(m.Bytes),
-        LinkRefusal m => ArrayOf(m.Bytes),
+        PeerFrame m => ArrayOf(m.Bytes),
+        PeerChunk m => ArrayOf(m.Bytes),
+        HelloFrame m => ArrayOf(m.Bytes),
+        RejectionFrame m => ArrayOf(m.Bytes),
         _ => throw UnsupportedType(obj),
     };
 
     /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
-        Frame => new LinkFrame(bytes),
-        Chunk => new LinkChunk(bytes),
-        Hello => new LinkHello(bytes),
-        Rejection => new LinkRefusal(bytes),
+        Frame => new PeerFrame(bytes),
+        Chunk => new PeerChunk(bytes),
+        Hello => new HelloFrame(bytes),
+        Rejection => new RejectionFrame(bytes),
         _ => throw new SerializationException($"No inter-node message has the manifest {manifest}."),
     };
 

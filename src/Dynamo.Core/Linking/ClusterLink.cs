@@ -22,7 +22,7 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
     /// <summary>Returns the default link name for a cluster name.</summary>
     internal static string NameFor(string cluster)
     {
-        var name = string.Concat(cluster.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-'));
+        var name = string.Concat(cluster.Select(static c => IsNameCharacter(c) ? c : '-'));
         return name.Length is > 0 and <= MaxNameLength ? name : name.Length == 0 ? "other" : name[..MaxNameLength];
     }
 
@@ -33,17 +33,22 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
     internal static bool WasLinked(MembershipHistory history, ClusterLink with) => history.Commits.Any(
         commit => commit.Changes.Any(change => change is MembershipChange.Link { With: var link } && link.ClusterId == with.ClusterId && link.Id != with.Id));
 
-    /// <summary>Returns an error message if a link name is invalid, otherwise "".</summary>
-    internal static string CheckName(string? name) =>
-        name is { Length: > 0 and <= MaxNameLength } && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_') ? ""
-            : $"A linked cluster's name must have 1 to {MaxNameLength} letters, digits, '-' or '_'.";
+    /// <summary>Returns an error if a link name is invalid.</summary>
+    internal static DynamoError? ValidateName(string? name) =>
+        name is { Length: > 0 and <= MaxNameLength } && name.All(IsNameCharacter) ? null
+        : DynamoError.Invalid($"A linked cluster's name must have 1 to {MaxNameLength} letters, digits, '-' or '_'.");
 
-    /// <summary>Returns an error message if the link is invalid, otherwise "".</summary>
-    internal string Check() =>
-        CheckName(Name) is { Length: > 0 } error ? error
-        : Id == 0 || ClusterId.Length is 0 or > MaxIdBytes ? "The link names no cluster."
-        : Address.Length > MaxAddressBytes ? "The link's address is too long."
-        : "";
+    /// <summary>Returns an error if the link is invalid.</summary>
+    internal DynamoError? Validate() => ValidateName(Name)
+        ?? (Id == 0 || ClusterId.Length is 0 or > MaxIdBytes ? DynamoError.Invalid("The link names no cluster.")
+            : Address.Length > MaxAddressBytes ? DynamoError.Invalid("The link's address is too long.")
+            : null);
+
+    internal static string CheckName(string? name) => ValidateName(name)?.Message ?? "";
+
+    internal string Check() => Validate()?.Message ?? "";
+
+    private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '-' or '_';
 
     internal void Write(WireWriter to)
     {
@@ -54,7 +59,7 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
         to.Bool(IsPaused);
     }
 
-    /// <summary>Reads a link without validating it. The caller must call <see cref="Check"/>.</summary>
+    /// <summary>Reads a link without validating it. The caller must call <see cref="Validate"/>.</summary>
     internal static ClusterLink Read(ref WireReader from) =>
         new(from.Text(MaxNameLength), from.Text(MaxIdBytes), from.Fixed64(), from.Text(MaxAddressBytes)) { IsPaused = from.Bool() };
 }

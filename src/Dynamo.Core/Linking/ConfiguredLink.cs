@@ -11,38 +11,47 @@ internal sealed class ConfiguredLink(string name, ulong id, string address)
     private static readonly TimeSpan DelayPerMember = TimeSpan.FromSeconds(3);
     private Instant _possibleSince = Instant.Never;
 
-    /// <summary>Attempts to create the link.</summary>
+    /// <summary>Attempts to create the link, and returns whether it has ever been created.</summary>
     /// <param name="ring">The local membership state.</param>
-    /// <param name="remote">The remote bootstrap configuration and protocol level, or null if unknown.</param>
+    /// <param name="remote">The remote bootstrap configuration, or null if it is unknown.</param>
+    /// <param name="remoteLevel">The remote protocol level.</param>
     /// <param name="now">The current time.</param>
     /// <param name="effects">Receives the effects.</param>
-    /// <returns>Null if the link was ever created, "" until this node's turn, or else an error message.</returns>
-    public string? TryCreate(ClusterViewManager ring, (Founding Founding, int FormatLevel)? remote, Instant now, Effects effects)
+    /// <param name="error">The reason for a failure, or null if this node is only waiting for its turn.</param>
+    public bool TryCreate(
+        ClusterViewManager ring, Founding? remote, int remoteLevel, Instant now, Effects effects, out DynamoError? error)
     {
-        var history = ring.Membership.History;
-        if (history.Commits.Any(commit => commit.Changes.Any(change => change is MembershipChange.Link link && link.With.Id == id))) return null;
-        if (ring.View is not { SelfIndex: >= 0 } view) return "This node is not a member yet.";
-        if (remote is not var (founding, level)) return $"No node of {name} is responding.";
-        if (Obstacle(ring, view, founding, level) is { Length: > 0 } obstacle)
+        error = null;
+        var changes = ring.Membership.History.Commits.SelectMany(static commit => commit.Changes);
+        if (changes.Any(change => change is MembershipChange.Link link && link.With.Id == id)) return true;
+        if (ring.View is not { SelfIndex: >= 0 } view) error = DynamoError.Precondition("This node is not a member yet.");
+        else if (remote is null) error = new(ErrorCode.Unavailable, $"No node of {name} is responding.");
+        else if ((error = Validate(ring, view, remote, remoteLevel)) is not null) _possibleSince = Instant.Never;
+        else
         {
-            _possibleSince = Instant.Never;
-            return obstacle;
+            _possibleSince = Instant.Min(_possibleSince, now);
+            if (now < _possibleSince + (DelayPerMember * view.SelfIndex)) return false;
+            var change = new MembershipChange.Link(
+                new ClusterLink(name, remote.ClusterId, id, address), new ChangeOrigin(view.Self, "settings", now));
+            var text = ring.Stage(change, force: false);
+            if (text.Length == 0) text = ring.Commit(ring.Plan(), effects);
+            error = text.Length == 0 ? null : DynamoError.Precondition(text);
+            ring.Membership.Staged.Clear();
         }
 
-        _possibleSince = Instant.Min(_possibleSince, now);
-        if (now < _possibleSince + (DelayPerMember * view.SelfIndex)) return "";
-        var change = new MembershipChange.Link(new ClusterLink(name, founding.ClusterId, id, address), new ChangeOrigin(view.Self, "settings", now));
-        var error = ring.Stage(change, force: false);
-        if (error.Length == 0) error = ring.Commit(ring.Plan(), effects);
-        ring.Membership.Staged.Clear();
-        return error.Length == 0 ? null : error;
+        return error is null;
     }
 
-    private string Obstacle(ClusterViewManager ring, ClusterView view, Founding remote, int level) =>
-        level < ClusterLink.Level ? $"Not all nodes of {name} are known to run a version that supports links."
-        : LinkCompatibility.ComparePartitions(view.Ring.PartitionCount, name, remote.PartitionCount) is { Length: > 0 } mismatch ? mismatch
+    private DynamoError? Validate(ClusterViewManager ring, ClusterView view, Founding remote, int remoteLevel)
+    {
+        if (remoteLevel < ClusterLink.Level)
+            return new(ErrorCode.UpgradeRequired, $"Not all nodes of {name} are known to run a version that supports links.");
+        if (LinkCompatibility.CheckPartitions(view.Ring.PartitionCount, name, remote.PartitionCount) is { } mismatch)
+            return mismatch;
         // An unreachable member may know that the link was already created and then removed.
-        : view.Everybody.Any(node => !view.IsReachable(node)) ? "Not every member can be reached."
-        : !ring.Membership.Staged.Changes.IsEmpty ? $"Membership changes are staged on {view.Self}: commit or clear them first."
-        : "";
+        if (view.Everybody.Any(node => !view.IsReachable(node)))
+            return new(ErrorCode.Unavailable, "Not every member can be reached.");
+        return ring.Membership.Staged.Changes.IsEmpty ? null
+            : DynamoError.Precondition($"Membership changes are staged on {view.Self}: commit or clear them first.");
+    }
 }

@@ -31,7 +31,7 @@ internal sealed class LinkWorker
     private ClusterLink? _link;
     private PropertyTable? _digestedBuckets;
     private ulong _settingsDigest;
-    private Instant _pollAt, _heardAt;
+    private Instant _pollAt, _lastStatusAt;
 
     public LinkWorker(NodeId self, NodeSettings settings, Prng random, INodeStore store, Func<ContextCodec> contexts)
     {
@@ -87,7 +87,7 @@ internal sealed class LinkWorker
         switch (message)
         {
             case AbroadAsk ask:
-                if (_view is not null) effects.Send(from, Describe(ask, _view, now));
+                if (_view is not null) effects.Send(from, StatusFor(ask, _view, now));
                 return true;
             case AbroadIs status:
                 OnStatus(from, status, now, effects);
@@ -128,7 +128,7 @@ internal sealed class LinkWorker
         if (now >= _pollAt)
         {
             _pollAt = now + _settings.GossipEvery;
-            if (now > _heardAt + LinkPeers.SuspicionTime) SetRemoteCluster(null, effects);
+            if (now > _lastStatusAt + LinkPeers.SuspicionTime) SetRemoteCluster(null, effects);
             var target = _peers.Any(_random, now) ?? RemoteCluster.AnyNode(_link);
             effects.Send(target, new AbroadAsk(NextId(), _peers.Remote?.RingDigest ?? 0, SettingsDigestOf(_view), now));
             _sender.RetryTimedOut(now);
@@ -218,7 +218,7 @@ internal sealed class LinkWorker
         return _settingsDigest;
     }
 
-    private AbroadIs Describe(AbroadAsk ask, ClusterView view, Instant now)
+    private AbroadIs StatusFor(AbroadAsk ask, ClusterView view, Instant now)
     {
         var rings = view.Rings;
         var digest = rings is null ? 0 : (rings.ReadsNext ? rings.Next! : rings.Settled).Digest;
@@ -239,23 +239,25 @@ internal sealed class LinkWorker
     {
         if (_link is not { } link || _view is not { } view) return;
         if (!from.Name.StartsWith(RemoteCluster.AnyNode(link).Name, StringComparison.Ordinal)) return;
-        _heardAt = now;
+        _lastStatusAt = now;
         _peers.OnResponse(from, now - status.RequestedAt);
         var known = _peers.Remote;
         var ring = known?.RingDigest == status.RingDigest ? known.Ring : RingOf(link, status);
         // The ring is invalid, or was omitted because the request named a ring that is no longer cached.
         if (ring is null) return;
         var buckets = status.Properties is { } entries ? PropertyTable.Of(entries) : view.Buckets;
-        var obstacle = link.IsPaused ? $"The link is paused: run 'dynamo link resume {link.Name}' to resume it."
-            : LinkCompatibility.ComparePartitions(view.Ring.PartitionCount, link.Name, status.Partitions) is { Length: > 0 } mismatch ? mismatch
-            : CheckClockSkew(status, now);
+        // Unlike a difference in bucket properties, these errors stop all replication.
+        var obstacle = link.IsPaused
+            ? DynamoError.Precondition($"The link is paused: run 'dynamo link resume {link.Name}' to resume it.")
+            : LinkCompatibility.CheckPartitions(view.Ring.PartitionCount, link.Name, status.Partitions)
+                ?? CheckClockSkew(status, now);
         var remote = new RemoteCluster(link, ring, status.RingDigest, buckets)
         {
             IsStable = status.IsSettled && status.Unreachable.IsEmpty,
             Unreachable = [.. status.Unreachable.Select(node => RemoteCluster.QualifiedNameOf(link, node))],
             ContextKeys = status.ContextKeys,
-            IsOpen = obstacle.Length == 0,
-            Problem = obstacle.Length > 0 ? obstacle : LinkCompatibility.Compare(view.Buckets, link.Name, buckets),
+            IsOpen = obstacle is null,
+            Problem = (obstacle ?? LinkCompatibility.CheckProperties(view.Buckets, link.Name, buckets))?.Message ?? "",
         };
         if (known?.ContextKeys.Span.SequenceEqual(status.ContextKeys.Span) != true)
             effects.Write(new WriteId(++_nextId), [RemoteContextKeys.Save(link, status.ContextKeys)]);
@@ -265,13 +267,13 @@ internal sealed class LinkWorker
         _barrier = null;
     }
 
-    private string CheckClockSkew(AbroadIs status, Instant now)
+    private DynamoError? CheckClockSkew(AbroadIs status, Instant now)
     {
         // The estimate can be off by half the round-trip time.
         var oneWay = (now - status.RequestedAt) / 2;
         var difference = (status.RespondedAt - status.RequestedAt - oneWay).Duration();
-        return difference <= _settings.MaxClockSkew + oneWay ? ""
-            : $"The clocks of the two clusters differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} s are allowed.";
+        return difference <= _settings.MaxClockSkew + oneWay ? null : DynamoError.Precondition(
+            $"The clocks of the two clusters differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} s are allowed.");
     }
 
     private static Ring? RingOf(ClusterLink link, AbroadIs status)

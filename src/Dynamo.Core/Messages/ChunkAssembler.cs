@@ -13,7 +13,7 @@ namespace Dynamo.Core;
 /// <param name="maxBytes">The maximum size of one transfer.</param>
 /// <param name="maxTotalBytes">The maximum number of bytes buffered for all senders.</param>
 /// <param name="patience">The timeout for the next chunk of a transfer.</param>
-public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, TimeSpan patience)
+public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, TimeSpan patience)
     where TSender : notnull
 {
     private readonly Dictionary<TSender, Transfer> _transfers = [];
@@ -26,8 +26,8 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
     /// <param name="chunk">A chunk from <see cref="Chunks.Split"/>.</param>
     /// <param name="now">The current time.</param>
     /// <param name="whole">The reassembled bytes if this was the last chunk, otherwise null.</param>
-    /// <param name="error">The reason why the chunk was rejected and its transfer dropped, or "".</param>
-    public void Add(TSender sender, ReadOnlySpan<byte> chunk, Instant now, out byte[]? whole, out string error)
+    /// <returns>Null, or the reason why the chunk was rejected and its transfer dropped.</returns>
+    internal DynamoError? Add(TSender sender, ReadOnlySpan<byte> chunk, Instant now, out byte[]? whole)
     {
         Expire(now);
         whole = null;
@@ -36,36 +36,28 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
         var total = reader.Count(maxBytes);
         var offset = reader.Count(maxBytes);
         var bytes = reader.Raw(reader.Remaining);
-        error = reader.Error ?? "";
-        if (error.Length > 0)
-        {
-            Drop(sender);
-            return;
-        }
+        if (reader.Error is { } malformed) return Reject(sender, ErrorCode.Corrupt, malformed);
 
         // A first chunk aborts the sender's previous transfer.
         if (offset == 0) Drop(sender);
         var transfer = _transfers.GetValueOrDefault(sender) ?? new Transfer(number, total);
         if (transfer.Number != number || transfer.Total != total || transfer.Received != offset)
-            error = "A chunk is missing before this one.";
-        else if (bytes.IsEmpty || offset + bytes.Length > total)
-            error = "A chunk does not fit into its transfer.";
-        else if (Bytes + bytes.Length > maxTotalBytes)
-            error = $"More than {maxTotalBytes} bytes of unfinished transfers are waiting.";
-        if (error.Length > 0)
-        {
-            Drop(sender);
-            return;
-        }
+            return Reject(sender, ErrorCode.FailedPrecondition, "A chunk is missing before this one.");
+        if (bytes.IsEmpty || offset + bytes.Length > total)
+            return Reject(sender, ErrorCode.Corrupt, "A chunk does not fit into its transfer.");
+        if (Bytes + bytes.Length > maxTotalBytes)
+            return Reject(
+                sender, ErrorCode.LimitExceeded, $"More than {maxTotalBytes} bytes of unfinished transfers are waiting.");
 
         transfer.Parts.Add(Copy.Of(bytes));
         transfer.Received += bytes.Length;
         transfer.Deadline = now + patience;
         _transfers[sender] = transfer;
         Bytes += bytes.Length;
-        if (transfer.Received < total) return;
+        if (transfer.Received < total) return null;
         whole = transfer.Assemble();
         Drop(sender);
+        return null;
     }
 
     /// <summary>Drops the transfers that have timed out.</summary>
@@ -74,6 +66,12 @@ public sealed class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, Ti
         if (_transfers.Count == 0) return;
         foreach (var sender in _transfers.Where(t => t.Value.Deadline <= now).Select(static t => t.Key).ToList())
             Drop(sender);
+    }
+
+    private DynamoError Reject(TSender sender, ErrorCode code, string message)
+    {
+        Drop(sender);
+        return new DynamoError(code, message);
     }
 
     private void Drop(TSender sender)

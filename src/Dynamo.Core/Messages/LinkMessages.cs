@@ -45,7 +45,12 @@ internal sealed record LinkKeys(ImmutableArray<PartitionedKey> Keys) : Message;
 /// <param name="Key">The key. For a CRDT, it has no row path.</param>
 /// <param name="Record">The record, or the rows of a CRDT.</param>
 /// <param name="Fence">The receiver's fencing token.</param>
-internal sealed record ForwardMerge(RequestId Id, Key Key, Record Record, Fence Fence = default) : Message;
+internal sealed record ForwardMerge(RequestId Id, Key Key, Record Record, Fence Fence = default) : Message, IFencedWrite
+{
+    public Message WithFence(Fence fence) => this with { Fence = fence };
+
+    public Message? Rejection() => new ForwardReply(Id, new NotReady("The write was in flight for too long."));
+}
 
 /// <summary>A node-local notification of the remote cluster's status, which is null if it is unreachable.</summary>
 internal sealed record AbroadSeen(RemoteCluster? Remote) : Message;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>A message between nodes. The set of subtypes is closed, and the wire codec handles each one.</summary>
+/// <summary>A message between nodes. The set of subtypes is closed, and <c>MessageTable</c> describes each.</summary>
 /// <remarks>State machines must tolerate lost, delayed, duplicated and reordered messages.</remarks>
 public abstract record Message
 {
@@ -150,8 +150,13 @@ public enum PutReason
 /// <param name="Reason">The reason for sending it.</param>
 /// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
 public sealed record ReplicaPut(
-    RequestId Id, PartitionId Partition, Key Key, Record Record, NodeId IntendedFor, PutReason Reason, Fence Fence = default)
-    : Message;
+    RequestId Id, PartitionId Partition, Key Key, Record Record, NodeId IntendedFor, PutReason Reason,
+    Fence Fence = default) : Message, IFencedWrite
+{
+    Message IFencedWrite.WithFence(Fence fence) => this with { Fence = fence };
+
+    Message? IFencedWrite.Rejection() => new ReplicaPutReply(Id, Durable: false, WriteRefusal.Fenced, IntendedFor);
+}
 
 /// <summary>The response to <see cref="ReplicaPut"/>.</summary>
 /// <param name="Id">The request id.</param>
@@ -165,7 +170,14 @@ public sealed record ReplicaPutReply(RequestId Id, bool Durable, WriteRefusal Re
 /// <param name="Request">The request. Both nodes decode its context.</param>
 /// <param name="Remaining">The time left until the client's deadline.</param>
 /// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
-public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remaining, Fence Fence = default) : Message;
+public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remaining, Fence Fence = default)
+    : Message, IFencedWrite
+{
+    Message IFencedWrite.WithFence(Fence fence) => this with { Fence = fence };
+
+    // No outcome is sent, because the put may have been executed before a restart.
+    Message? IFencedWrite.Rejection() => null;
+}
 
 /// <summary>An increment that is forwarded in two steps, so that it is applied at most once.</summary>
 /// <remarks>

@@ -16,14 +16,14 @@ public static partial class WireCodec
         switch (message)
         {
             case IndexPage m:
-                Header(to, MessageTag.IndexPage, m.Id);
+                Id(to, m.Id);
                 Partitions(to, m.Partitions);
                 Range(to, m.Range);
                 to.Text(m.Pattern);
                 to.Count(m.Limit);
                 break;
             case IndexPageReply m:
-                Header(to, MessageTag.IndexPageReply, m.Id, m.IsUnfilled);
+                Id(to, m.Id, m.IsUnfilled);
                 to.Count(m.Rows.Length);
                 foreach (var row in m.Rows) Row(to, row);
                 OptionalPosition(to, m.After);
@@ -31,17 +31,16 @@ public static partial class WireCodec
                 to.Bool(m.Failed);
                 break;
             case OutlineGet m:
-                Header(to, MessageTag.OutlineGet, m.Id);
+                Id(to, m.Id);
                 KeysIn(to, m.Keys);
                 break;
             case OutlineGetReply m:
-                Header(to, MessageTag.OutlineGetReply, m.Id);
+                Id(to, m.Id);
                 to.Count(m.Metadata.Length);
                 foreach (var outline in m.Metadata) RecordCodec.Write(to, outline);
                 to.Bool(m.Failed);
                 break;
             case IndexDoubt m:
-                to.Byte((byte)MessageTag.IndexDoubt);
                 KeysIn(to, m.Keys);
                 break;
             default:

@@ -11,13 +11,13 @@ public static partial class WireCodec
         switch (message)
         {
             case AbroadAsk m:
-                Header(to, MessageTag.AbroadAsk, m.Id);
+                Id(to, m.Id);
                 to.Fixed64(m.RingDigest);
                 to.Fixed64(m.SettingsDigest);
                 Time(to, m.SentAt);
                 break;
             case AbroadIs m:
-                Header(to, MessageTag.AbroadIs, m.Id);
+                Id(to, m.Id);
                 to.Fixed64(m.RingDigest);
                 Nodes(to, m.Members);
                 to.Count(m.Owners.Length);
@@ -32,11 +32,10 @@ public static partial class WireCodec
                 Time(to, m.RespondedAt);
                 break;
             case LinkKeys m:
-                to.Byte((byte)MessageTag.LinkKeys);
                 KeysIn(to, m.Keys);
                 break;
             case ForwardMerge m:
-                Header(to, MessageTag.ForwardMerge, m.Id);
+                Id(to, m.Id);
                 Key(to, m.Key);
                 RecordCodec.Write(to, m.Record);
                 Fence(to, m.Fence);

@@ -17,7 +17,7 @@ namespace Dynamo.Core;
 /// A flag (<see cref="WireWriter.Number(ulong, bool)"/>) in a request id means <see cref="ReplicaGet.MayBeDigest"/> in
 /// a request and <see cref="ReplicaGetReply.IsUnfilled"/> in a response. In the length of a get's context, it means
 /// <see cref="Found.IsWithoutOwners"/>. Older releases ignore these flags.
-/// A new message needs a tag, a case in <c>Write</c> and in <c>Read</c>, and a sample in the round-trip test.
+/// A new message needs an entry in <see cref="MessageTable"/> and a case in <c>Write</c> and in <c>Read</c>.
 /// A new field needs a <see cref="FormatLevel"/>. Do not change <see cref="Version"/>: nodes reject any other.
 /// </remarks>
 public static partial class WireCodec
@@ -26,30 +26,34 @@ public static partial class WireCodec
     /// <exception cref="ArgumentException">The message is node-local.</exception>
     public static void Write(WireWriter to, Message message)
     {
+        var tag = message.Describe().Tag;
+        if (tag == MessageTable.NodeLocal)
+            throw new ArgumentException($"{message.GetType().Name} is a node-local message.", nameof(message));
+        to.Byte((byte)tag);
         switch (message)
         {
             case ReplicaGet m:
-                Header(to, MessageTag.ReplicaGet, m.Id, m.MayBeDigest);
+                Id(to, m.Id, m.MayBeDigest);
                 Partition(to, m.Partition);
                 KeyWithPosition(to, m.Key);
                 break;
             case ReplicaGetReply m:
-                Header(to, MessageTag.ReplicaGetReply, m.Id, m.IsUnfilled);
+                Id(to, m.Id, m.IsUnfilled);
                 to.Byte((byte)m.Status);
                 RecordCodec.Write(to, m.Record);
                 break;
             case ReplicaDigest m:
-                Header(to, MessageTag.ReplicaDigest, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 KeyWithPosition(to, m.Key);
                 break;
             case ReplicaDigestReply m:
-                Header(to, MessageTag.ReplicaDigestReply, m.Id);
+                Id(to, m.Id);
                 to.Byte((byte)m.Status);
                 to.Fixed64(m.Digest);
                 break;
             case ReplicaPut m:
-                Header(to, MessageTag.ReplicaPut, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 KeyWithPosition(to, m.Key);
                 RecordCodec.Write(to, m.Record);
@@ -58,66 +62,59 @@ public static partial class WireCodec
                 Fence(to, m.Fence);
                 break;
             case ReplicaPutReply m:
-                Header(to, MessageTag.ReplicaPutReply, m.Id);
+                Id(to, m.Id);
                 to.Bool(m.Durable);
                 to.Byte((byte)m.Refusal);
                 to.Text(m.IntendedFor.Name);
                 break;
             case ForwardPut m:
-                Header(to, MessageTag.ForwardPut, m.Id);
+                Id(to, m.Id);
                 WriteRequest(to, m.Request);
                 to.Signed(m.Remaining.Ticks);
                 Fence(to, m.Fence);
                 break;
             case ForwardAccepted m:
-                Header(to, MessageTag.ForwardAccepted, m.Id);
+                Id(to, m.Id);
                 break;
             case ForwardReply m:
-                Header(to, MessageTag.ForwardReply, m.Id);
+                Id(to, m.Id);
                 WriteOutcome(to, m.Outcome);
                 break;
             case Ping m:
-                to.Byte((byte)MessageTag.Ping);
                 to.Number(m.Number);
                 break;
             case Pong m:
-                to.Byte((byte)MessageTag.Pong);
                 to.Number(m.Number);
                 break;
             case GossipDigest m:
-                to.Byte((byte)MessageTag.GossipDigest);
                 to.Text(m.ClusterId);
                 to.Fixed64(m.Digest);
                 break;
             case PropertyDigests m:
-                to.Byte((byte)MessageTag.PropertyDigests);
                 to.Text(m.ClusterId);
                 Hashes(to, m.Digests);
                 to.Bool(m.WantsReply);
                 break;
             case ClockAsk m:
-                to.Byte((byte)MessageTag.ClockAsk);
                 Time(to, m.At);
                 break;
             case ClockIs m:
-                to.Byte((byte)MessageTag.ClockIs);
                 Time(to, m.Asked);
                 Time(to, m.Shown);
                 break;
             case GossipState m:
-                to.Byte((byte)MessageTag.GossipState);
                 to.Text(m.ClusterId);
                 Properties(to, m.Properties);
                 to.Bool(m.WantsReply);
                 break;
             case ListPage m:
-                Header(to, MessageTag.ListPage, m.Id);
+                Id(to, m.Id);
                 Partitions(to, m.Partitions);
                 OptionalBucket(to, m.Bucket);
                 OptionalKey(to, m.After);
                 break;
             case ListPageReply m:
-                Header(to, MessageTag.ListPageReply, m.Id, m.IsUnfilled);
+                Id(to, m.Id, m.IsUnfilled);
                 Keys(to, m.Keys);
                 Partitions(to, m.Rest);
                 OptionalKey(to, m.After);
@@ -130,32 +127,32 @@ public static partial class WireCodec
                 WriteLink(to, message);
                 break;
             case ForwardIncrement m:
-                Header(to, MessageTag.ForwardIncrement, m.Id);
+                Id(to, m.Id);
                 to.Fixed64(m.Ticket);
                 WriteRequest(to, m.Request);
                 to.Signed(m.Remaining.Ticks);
                 break;
             case IncrementTicket m:
-                Header(to, MessageTag.IncrementTicket, m.Id);
+                Id(to, m.Id);
                 to.Fixed64(m.Ticket);
                 break;
             case VersionAsk or VersionReply:
                 WriteVersionMessage(to, message);
                 break;
             case TreeGet m:
-                Header(to, MessageTag.TreeGet, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 to.Count(m.NVal);
                 to.Count(m.Level);
                 Indexes(to, m.Nodes);
                 break;
             case TreeGetReply m:
-                Header(to, MessageTag.TreeGetReply, m.Id, m.IsUnfilled);
+                Id(to, m.Id, m.IsUnfilled);
                 to.Byte((byte)m.Status);
                 Hashes(to, m.Hashes);
                 break;
             case LeafGet m:
-                Header(to, MessageTag.LeafGet, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 to.Count(m.NVal);
                 Indexes(to, m.Leaves);
@@ -163,43 +160,40 @@ public static partial class WireCodec
                 to.Count(m.Limit);
                 break;
             case LeafGetReply m:
-                Header(to, MessageTag.LeafGetReply, m.Id);
+                Id(to, m.Id);
                 to.Byte((byte)m.Status);
                 Entries(to, m.Entries);
                 to.Bool(m.Last);
                 break;
             case TreeDoubt m:
-                to.Byte((byte)MessageTag.TreeDoubt);
                 Partition(to, m.Partition);
                 break;
             case ReapAsk m:
-                Header(to, MessageTag.ReapAsk, m.Id);
+                Id(to, m.Id);
                 to.Byte((byte)m.Stage);
                 Partition(to, m.Partition);
                 Items(to, m.Items);
                 break;
             case ReapReply m:
-                Header(to, MessageTag.ReapReply, m.Id);
+                Id(to, m.Id);
                 to.Fixed64(m.Run);
                 to.Number((ulong)m.Number);
                 Indexes(to, m.No);
                 break;
             case MembershipDigest m:
-                to.Byte((byte)MessageTag.MembershipDigest);
                 to.Text(m.ClusterId);
                 to.Fixed64(m.Digest);
                 break;
             case MembershipState m:
-                to.Byte((byte)MessageTag.MembershipState);
                 Membership(to, m);
                 break;
             case LeaseAsk m:
-                Header(to, MessageTag.LeaseAsk, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 to.Fixed64(m.Generation);
                 break;
             case LeaseReply m:
-                Header(to, MessageTag.LeaseReply, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 to.Number(m.Highest);
                 to.Bool(m.HasLooked);
@@ -208,12 +202,8 @@ public static partial class WireCodec
                 RemovalMessage(to, message);
                 break;
             case FenceIs m:
-                to.Byte((byte)MessageTag.FenceIs);
                 Fence(to, m.Fence);
                 break;
-            case CoordinateWrite or CoordinateWriteReply or ReapCandidates or ReapCandidatesReply or SyncKeys or GainsHeld or DropRows or AbroadSeen
-                or RequestsEnded or StoreFilled:
-                throw new ArgumentException($"{message.GetType().Name} is a node-local message.", nameof(message));
             default:
                 throw new UnreachableException($"No wire format is defined for {message.GetType().Name}.");
         }
@@ -304,11 +294,7 @@ public static partial class WireCodec
         return (request as IncrementRequest)!;
     }
 
-    private static void Header(WireWriter to, MessageTag tag, RequestId id, bool isMarked = false)
-    {
-        to.Byte((byte)tag);
-        to.Number(id.Value, isMarked);
-    }
+    private static void Id(WireWriter to, RequestId id, bool flag = false) => to.Number(id.Value, flag);
 
     // A frame is a batch of messages for one peer:
     //

@@ -55,8 +55,8 @@ internal sealed class ClusterViewManager : INodeMachine
     /// <inheritdoc cref="Core.Membership.Peers"/>
     public ImmutableArray<NodeId> Peers { get; private set; }
 
-    /// <summary>The reason why the members reject this node, or "" if they do not.</summary>
-    public string Rejection { get; private set; } = "";
+    /// <summary>The reason why the members reject this node, or null if they do not.</summary>
+    public string? Rejection { get; private set; }
 
     /// <inheritdoc/>
     public Instant Deadline => Instant.Min(
@@ -66,7 +66,8 @@ internal sealed class ClusterViewManager : INodeMachine
 
     // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
     private RingState Rings =>
-        Membership.State.WithNotServingReason(Rejection).WithNotServingReason(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
+        Membership.State.WithNotServingReason(Rejection ?? "")
+            .WithNotServingReason(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
 
     /// <inheritdoc/>
     public void Start(Instant now, Effects effects)
@@ -92,8 +93,8 @@ internal sealed class ClusterViewManager : INodeMachine
         Publish(effects);
     }
 
-    /// <summary>Records why the members reject this node, or "" when they accept it again.</summary>
-    public void OnRejection(string reason, Effects effects)
+    /// <summary>Records why the members reject this node, or null when they accept it again.</summary>
+    public void OnRejection(string? reason, Effects effects)
     {
         if (reason == Rejection) return;
         (Rejection, _revision) = (reason, -1);
@@ -103,7 +104,7 @@ internal sealed class ClusterViewManager : INodeMachine
     /// <inheritdoc/>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        switch (message.RoomOf(out _))
+        switch (message.Describe().Destination)
         {
             case MessageRoom.Membership when message is AbroadSeen seen:
                 (_remoteCluster, _revision) = (seen.Remote, -1);

@@ -56,7 +56,7 @@ internal sealed class NodeMachines(
     /// <summary>Routes an accepted message, local or remote, to its state machine.</summary>
     public void Deliver(NodeId from, Message message, IMailboxes to)
     {
-        var destination = message.RoomOf(out var partition);
+        var (_, _, destination, _, partition) = message.Describe();
         switch (destination)
         {
             case MessageRoom.Replica:
@@ -77,7 +77,8 @@ internal sealed class NodeMachines(
 
     /// <summary>Returns the local id of a sender in the linked cluster, or none if the message is rejected.</summary>
     public NodeId Admit(ulong link, NodeId from, Message message) =>
-        View()?.Rings?.Link is { } ours && ours.Id == link && RemoteCluster.MayCrossLink(message) ? RemoteCluster.QualifiedNameOf(ours, from)
+        View()?.Rings?.Link is { } ours && ours.Id == link && message.Describe().Has(MessageTraits.CrossesLinks)
+            ? RemoteCluster.QualifiedNameOf(ours, from)
             : default;
 
     /// <summary>Sends a new cluster view to the state machines that need it.</summary>

@@ -1,18 +1,16 @@
 using System.Text;
-using Akka.Actor;
-using Dynamo.Core;
 
-namespace Dynamo.Actors;
+namespace Dynamo.Core;
 
 /// <summary>The connection state for another node: its address, current process and queued messages.</summary>
-internal sealed class Peer(NodeId node, TimeSpan silenceTimeout, TimeSpan echoTimeout)
+internal sealed class PeerState(NodeId node, TimeSpan silenceTimeout, TimeSpan oneWayTimeout)
 {
     private byte[] _addressUtf8 = [];
 
     public NodeId Node { get; } = node;
 
     /// <summary>Whether it is a member; only membership queries are accepted from former members.</summary>
-    public bool IsMember { get; set; } = true;
+    public bool IsMember { get; set; }
 
     /// <summary>Whether it is a seed node for joining that is not yet known to be a member.</summary>
     public bool IsContact { get; set; }
@@ -21,40 +19,37 @@ internal sealed class Peer(NodeId node, TimeSpan silenceTimeout, TimeSpan echoTi
     public NameHolder Holder { get; } = new(silenceTimeout);
 
     /// <summary>The detector for one-way connectivity to the peer.</summary>
-    public Echo Echo { get; } = new(echoTimeout);
+    public Echo OneWayDetector { get; } = new(oneWayTimeout);
 
     /// <summary>The actor system's address; the configured one until the peer reports its own.</summary>
     public string Address { get; private set; } = "";
 
-    /// <summary>Its <see cref="LinkActor"/>, without a uid so that the reference survives restarts.</summary>
-    public IActorRef Link { get; private set; } = ActorRefs.Nobody;
-
+    /// <summary>Its advertised HTTP URL; "" if it is unknown.</summary>
     public string HttpUrl { get; set; } = "";
 
     /// <summary>Messages for the next frame.</summary>
-    public Outbox Waiting { get; } = new(WireCodec.MaxMessages);
+    public Outbox Outbox { get; } = new(WireCodec.MaxMessages);
 
     /// <summary>Whether any queued message serves a client request.</summary>
     public bool HoldsRequests { get; set; }
 
     /// <summary>Whether a message from it has been accepted, so that its address is first-hand.</summary>
-    public bool HasIdentified => Holder.Incarnation != 0;
+    public bool IsIdentified => Holder.Incarnation != 0;
 
     /// <summary>The time at which its activity was last reported to the failure detector.</summary>
-    public Instant Reported { get; set; }
+    public Instant ReportedAt { get; set; }
 
     /// <summary>The time of the last probe sent because another process claimed its name.</summary>
-    public Instant Probed { get; set; }
+    public Instant ProbedAt { get; set; }
 
     /// <summary>The time of the last accepted message from it.</summary>
-    public Instant LastHeard { get; set; }
+    public Instant LastMessageAt { get; set; }
 
     public bool IsAt(ReadOnlySpan<byte> address) => address.SequenceEqual(_addressUtf8);
 
-    public void MoveTo(string address, IActorRef link)
+    public void MoveTo(string address)
     {
         Address = address;
         _addressUtf8 = Encoding.UTF8.GetBytes(address);
-        Link = link;
     }
 }

@@ -1,9 +1,11 @@
+using System.ComponentModel;
 using Dynamo.Core;
 
 namespace Dynamo.Actors;
 
-/// <summary>A no-op, kept for compatibility.</summary>
-[Obsolete("It does nothing: a node is no quicker for it.")]
+/// <summary>A warm-up step that does nothing.</summary>
+[Obsolete("This warm-up has no effect. Remove the call.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Rehearsal
 {
     private Rehearsal()
@@ -11,7 +13,7 @@ public sealed class Rehearsal
     }
 
     /// <summary>Does nothing.</summary>
-    /// <param name="folder">Of no effect.</param>
+    /// <param name="folder">Ignored.</param>
     public static RehearsalReport Run(string? folder) => new(0, 0, -1);
 }
 
@@ -19,16 +21,18 @@ public sealed class Rehearsal
 /// <param name="Answers">0.</param>
 /// <param name="HintsDelivered">0.</param>
 /// <param name="Ring">-1.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RehearsalReport(int Answers, int HintsDelivered, int Ring);
 
-/// <summary>A no-op, kept for compatibility.</summary>
-[Obsolete("It does nothing: a node is no quicker for it.")]
+/// <summary>A warm-up step that does nothing.</summary>
+[Obsolete("This warm-up has no effect. Remove the call.")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JoinRehearsal
 {
-    /// <summary>Of no effect.</summary>
+    /// <summary>Ignored.</summary>
     public const int Enough = 4_000;
 
-    /// <summary>Of no effect.</summary>
+    /// <summary>Ignored.</summary>
     public const int Few = 64;
 
     private JoinRehearsal()
@@ -36,8 +40,8 @@ public sealed class JoinRehearsal
     }
 
     /// <summary>Returns an empty report, or null if <paramref name="isWanted"/> returns false.</summary>
-    /// <param name="folder">Of no effect.</param>
-    /// <param name="requests">Of no effect.</param>
+    /// <param name="folder">Ignored.</param>
+    /// <param name="requests">Ignored.</param>
     /// <param name="join">Never called.</param>
     /// <param name="isWanted">Called once.</param>
     public static Task<JoinRehearsalReport?> Run(string? folder, int requests, Func<DynamoSystem, NodeId, Task> join, Func<bool> isWanted)
@@ -50,4 +54,5 @@ public sealed class JoinRehearsal
 /// <summary>The constant result of <see cref="JoinRehearsal"/>.</summary>
 /// <param name="Answers">0.</param>
 /// <param name="Keys">0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record JoinRehearsalReport(int Answers, long Keys);

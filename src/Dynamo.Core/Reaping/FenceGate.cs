@@ -5,6 +5,17 @@ namespace Dynamo.Core;
 /// <param name="Number">A counter that increases by one each time the fence advances.</param>
 public readonly record struct Fence(ulong Run, long Number);
 
+/// <summary>A message that carries a write, and therefore the receiver's fencing token.</summary>
+internal interface IFencedWrite
+{
+    Fence Fence { get; }
+
+    Message WithFence(Fence fence);
+
+    /// <summary>Returns the response to send if the token is outdated, or null to send none.</summary>
+    Message? Rejection();
+}
+
 /// <summary>The filter that rejects incoming writes unless they carry the current or previous fencing token.</summary>
 /// <remarks>
 /// <code>
@@ -63,41 +74,23 @@ public sealed class FenceGate : INodeMachine
     }
 
     /// <summary>Returns an outgoing message with the receiver's latest known token, if it needs one.</summary>
-    public Message Stamp(NodeId to, Message message) => message switch
-    {
-        ReplicaPut put => put with { Fence = _peerTokens.GetValueOrDefault(to) },
-        ForwardPut forward => forward with { Fence = _peerTokens.GetValueOrDefault(to) },
-        ForwardMerge merge => merge with { Fence = _peerTokens.GetValueOrDefault(to) },
-        _ => message,
-    };
+    public Message Stamp(NodeId to, Message message) => message.Describe().Has(MessageTraits.Fenced)
+        ? ((IFencedWrite)message).WithFence(_peerTokens.GetValueOrDefault(to))
+        : message;
 
     /// <summary>Returns whether to accept a message. A sender with an outdated token is sent the current one.</summary>
     public bool Admits(NodeId from, Message message, Effects effects)
     {
-        if (from == _self) return true;
-        switch (message)
-        {
-            case ReplicaPut when _view?.Rings?.Newcomers.Contains(from) == true:
-                return false;
-            case ReplicaPut put when !IsAccepted(put.Fence):
-                effects.Observe(new Observation.Fenced(from));
-                // The token goes first, so that an immediate retry can use it.
-                effects.Send(from, new FenceIs(Mine));
-                effects.Send(from, new ReplicaPutReply(put.Id, Durable: false, WriteRefusal.Fenced, put.IntendedFor));
-                return false;
-            case ForwardPut forward when !IsAccepted(forward.Fence):
-                effects.Observe(new Observation.Fenced(from));
-                // No outcome is sent, because the put may have been executed before a restart.
-                effects.Send(from, new FenceIs(Mine));
-                return false;
-            case ForwardMerge merge when !IsAccepted(merge.Fence):
-                effects.Observe(new Observation.Fenced(from));
-                effects.Send(from, new FenceIs(Mine));
-                effects.Send(from, new ForwardReply(merge.Id, new NotReady("The write was in flight for too long.")));
-                return false;
-            default:
-                return true;
-        }
+        if (from == _self || !message.Describe().Has(MessageTraits.Fenced)) return true;
+        // A joining node may be a former member that still holds values that have been reaped.
+        if (message is ReplicaPut && _view?.Rings?.Newcomers.Contains(from) == true) return false;
+        var write = (IFencedWrite)message;
+        if (IsAccepted(write.Fence)) return true;
+        effects.Observe(new Observation.Fenced(from));
+        // The token goes first, so that an immediate retry can use it.
+        effects.Send(from, new FenceIs(Mine));
+        if (write.Rejection() is { } rejection) effects.Send(from, rejection);
+        return false;
     }
 
     private void AnnounceTo(RemoteCluster remote, Effects effects)

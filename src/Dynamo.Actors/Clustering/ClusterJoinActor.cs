@@ -10,36 +10,36 @@ namespace Dynamo.Actors;
 /// No request, record or ring membership depends on it. There are no seed nodes: hellos report which Akka cluster each
 /// node is in, and <see cref="ClusterFormation"/> decides. A node is never downed for being unreachable, only when its
 /// successor appears at another address (at the same address Akka.Cluster does that itself). Nodes that started apart
-/// may form disjoint Akka clusters, called islands here. They never merge; direct probes detect failures across them.
+/// may form disjoint Akka clusters. These never merge; direct probes detect failures across them.
 /// </remarks>
-internal sealed class IslandActor : UntypedActor, IWithTimers
+internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
 {
     /// <summary>The prefix of the Akka.Cluster role that carries a node's name.</summary>
     public const string RolePrefix = "dynamo-node-";
 
     /// <summary>The time for which disjoint clusters must persist before they are logged; joining takes time.</summary>
-    public static readonly TimeSpan IslandTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DisjointLogDelay = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly NodeWiring _wiring;
     private Instant? _listeningSince;
-    private readonly SortedDictionary<NodeId, PeerHello> _hellos = [];
+    private readonly SortedDictionary<NodeId, HelloAccepted> _hellos = [];
     private IActorRef _reachability = ActorRefs.Nobody;
     private Instant _nextJoinAt;
     private NodeId _contact;
     private Instant? _disjointSince;
-    private string _loggedIsland = "";
+    private string _loggedCluster = "";
 
-    public IslandActor(NodeWiring wiring) => _wiring = wiring;
+    public ClusterJoinActor(NodeWiring wiring) => _wiring = wiring;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private string Process => Describe(_cluster.SelfUniqueAddress);
+    private string Process => ProcessIdOf(_cluster.SelfUniqueAddress);
 
     /// <summary>Returns the identifier of a process, as hellos carry it.</summary>
-    public static string Describe(UniqueAddress address) => $"{address.Address}#{address.Uid}";
+    public static string ProcessIdOf(UniqueAddress address) => $"{address.Address}#{address.Uid}";
 
     protected override void PreStart()
     {
@@ -52,7 +52,7 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case PeerHello hello:
+            case HelloAccepted hello:
                 _reachability.Tell(hello);
                 OnHello(hello);
                 break;
@@ -71,7 +71,7 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
         return NodeId.TryParse(role?[RolePrefix.Length..], out var node) ? node : default;
     }
 
-    private void OnHello(PeerHello hello)
+    private void OnHello(HelloAccepted hello)
     {
         _hellos[hello.Node] = hello;
         foreach (var member in _cluster.State.Members)
@@ -80,7 +80,7 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
             if (member.Status is MemberStatus.Down or MemberStatus.Removed or MemberStatus.Exiting) continue;
             _wiring.Log(
                 EventLevel.Info, EventNames.NodeMoved, "dynamo.islands",
-                $"{hello.Node} has moved to {hello.Address}; its former process at {member.Address} is taken out of Akka's cluster.",
+                $"{hello.Node} has moved to {hello.Address}; its former process at {member.Address} is removed from the Akka cluster.",
                 ("peer", hello.Node), ("address", hello.Address));
             _cluster.Down(member.Address);
         }
@@ -88,37 +88,39 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
 
     private void OnTick()
     {
-        var island = Island();
-        _wiring.Link.Tell(new Announce(Process, island));
-        // Start the timeout only once peers can be heard, or a slow startup would make the node form its own cluster.
+        var clusterId = AkkaClusterId();
+        _wiring.Actors.Peers.Tell(new ClusterIdentityChanged(Process, clusterId));
+        // Start the timeout only once hellos can arrive, or a slow startup would make the node form its own cluster.
         if (_wiring.View is not { } view) return;
         _listeningSince ??= _wiring.Clock.Now;
-        var peers = Peers(view, island);
-        if (island.Length == 0) JoinOrFormCluster(peers, RoleOf(view));
-        else LogDisjointClusters(peers, island);
+        var peers = Peers(view, clusterId);
+        if (clusterId.Length == 0) JoinOrFormCluster(peers, RoleOf(view));
+        else LogDisjointClusters(peers, clusterId);
     }
 
-    // An island is identified by its oldest member; "" if this process has not joined one.
-    private string Island()
+    // An Akka cluster is identified by its oldest member; "" if this process has not joined one.
+    private string AkkaClusterId()
     {
         var members = _cluster.State.Members;
         if (!members.Any(m => m.UniqueAddress.Equals(_cluster.SelfUniqueAddress))) return "";
         Member? oldest = null;
         foreach (var member in members)
             if (oldest is null || member.IsOlderThan(oldest)) oldest = member;
-        return Describe(oldest!.UniqueAddress);
+        return ProcessIdOf(oldest!.UniqueAddress);
     }
 
-    // Hellos are a few seconds old, and an island's id changes when its oldest member leaves. A peer that Akka lists as
-    // a member is therefore in this island, whatever its last hello reported.
-    private List<ClusterFormation.Peer> Peers(ClusterView view, string island)
+    // Hellos are a few seconds old, and a cluster's id changes when its oldest member leaves. A peer that Akka lists as
+    // a member is therefore in this cluster, whatever its last hello reported.
+    private List<ClusterFormation.Peer> Peers(ClusterView view, string clusterId)
     {
-        var here = _cluster.State.Members.Select(static m => Describe(m.UniqueAddress)).ToList();
+        var processes = _cluster.State.Members.Select(static m => ProcessIdOf(m.UniqueAddress)).ToList();
         return [.. view.Ring.Members.Where(m => m.Node != _wiring.Self).Select(m =>
         {
             var hello = _hellos.GetValueOrDefault(m.Node)?.Hello;
-            var peerIsland = hello is null ? "" : island.Length > 0 && here.Contains(hello.Process) ? island : hello.Island;
-            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), peerIsland);
+            var peerCluster = hello is null ? ""
+                : clusterId.Length > 0 && processes.Contains(hello.Process) ? clusterId
+                : hello.AkkaCluster;
+            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), peerCluster);
         })];
     }
 
@@ -141,18 +143,18 @@ internal sealed class IslandActor : UntypedActor, IWithTimers
             : Address.Parse(_hellos[contact].Address));
     }
 
-    private void LogDisjointClusters(List<ClusterFormation.Peer> peers, string island)
+    private void LogDisjointClusters(List<ClusterFormation.Peer> peers, string clusterId)
     {
-        var other = peers.Find(p => p.Reachable && p.Island.Length > 0 && p.Island != island).Island ?? "";
+        var other = peers.Find(p => p.Reachable && p.Island.Length > 0 && p.Island != clusterId).Island ?? "";
         var now = _wiring.Clock.Now;
         _disjointSince = other.Length == 0 ? null : _disjointSince ?? now;
-        if (now - (_disjointSince ?? now) < IslandTimeout || _loggedIsland == other) return;
-        _loggedIsland = other;
+        if (now - (_disjointSince ?? now) < DisjointLogDelay || _loggedCluster == other) return;
+        _loggedCluster = other;
         _wiring.Log(
             EventLevel.Info, EventNames.IslandDetected, "dynamo.islands",
-            $"There are two disjoint Akka clusters, {island} here and {other}. "
+            $"There are two disjoint Akka clusters, {clusterId} here and {other}. "
                 + "Nodes keep serving, and detect failures across them with direct probes.",
-            ("here", island), ("other", other));
+            ("here", clusterId), ("other", other));
     }
 
     private sealed class Tick : INoSerializationVerificationNeeded

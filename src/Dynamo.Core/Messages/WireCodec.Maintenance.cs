@@ -51,23 +51,22 @@ public static partial class WireCodec
         switch (message)
         {
             case ReapRemove m:
-                Header(to, MessageTag.ReapRemove, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 Items(to, m.Items);
                 to.Number(m.Term);
                 to.Number(m.Number);
                 break;
             case ReapedIs m:
-                to.Byte((byte)MessageTag.ReapedIs);
                 Partition(to, m.Partition);
                 to.Number(m.Number);
                 break;
             case ReapedAsk m:
-                Header(to, MessageTag.ReapedAsk, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 break;
             case ReapedReply m:
-                Header(to, MessageTag.ReapedReply, m.Id);
+                Id(to, m.Id);
                 to.Number(m.Reaped);
                 break;
         }
@@ -163,7 +162,7 @@ public static partial class WireCodec
         switch (message)
         {
             case VersionAsk m:
-                Header(to, MessageTag.VersionAsk, m.Id);
+                Id(to, m.Id);
                 Partition(to, m.Partition);
                 KeyWithPosition(to, m.Key);
                 RecordCodec.Write(to, m.Context);
@@ -176,7 +175,7 @@ public static partial class WireCodec
                 if (m.Update is not null) RecordCodec.Write(to, m.Update);
                 break;
             case VersionReply m:
-                Header(to, MessageTag.VersionReply, m.Id);
+                Id(to, m.Id);
                 to.Bool(m.Name is not null);
                 if (m.Name is { } name)
                 {

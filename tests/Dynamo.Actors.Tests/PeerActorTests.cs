@@ -7,12 +7,12 @@ using Dynamo.Telemetry;
 namespace Dynamo.Actors.Tests;
 
 /// <summary>Framing, chunking and routing of messages between nodes, and authentication of peers.</summary>
-public sealed class LinkActorTests : NodeTestKit
+public sealed class PeerActorTests : NodeTestKit
 {
     private readonly TestProbe _wire;
 
     // Uses the standard settings, so that a peer's claim to its name outlasts any test.
-    public LinkActorTests()
+    public PeerActorTests()
         : base(NodeSettings.Standard)
     {
         _wire = CreateTestProbe();
@@ -24,9 +24,9 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void Messages_sent_together_share_one_frame_and_keep_their_order()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(new ToNodes([.. Enumerable.Range(0, 100).Select(i => new Effect.Send(Node2, new Ping((ulong)i)))]));
-        var frame = _wire.FishForMessage<LinkFrame>(static _ => true);
+        var frame = _wire.FishForMessage<PeerFrame>(static _ => true);
         var messages = Decode(frame, out var from);
         Assert.Equal(Node1, from);
         Assert.Equal(Enumerable.Range(0, 100).Select(static i => (ulong)i), messages.Cast<Ping>().Select(static p => p.Number));
@@ -35,9 +35,9 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void Outgoing_messages_are_counted_by_purpose_and_frames_are_counted()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(new ToNodes([new(Node2, new Ping(1)), new(Node2, new ReplicaGet(new RequestId(1), default, Key.Of("b", "k"))), new(Node2, new Ping(2))]));
-        _wire.FishForMessage<LinkFrame>(static _ => true);
+        _wire.FishForMessage<PeerFrame>(static _ => true);
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 2, 1, 0), Wiring.Telemetry.Read().Link));
         link.Tell(new Effect.Send(Node2, new Ping(3)));
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 3, 1, 1), Wiring.Telemetry.Read().Link));
@@ -46,9 +46,9 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void A_message_larger_than_a_frame_is_reassembled_by_the_receiver()
     {
-        var sender = StartLink(Wiring);
+        var sender = StartPeerActor(Wiring);
         var other = CreateWiring(Node2, incarnation: 1, identity: 8);
-        var receiver = StartLink(other);
+        var receiver = StartPeerActor(other);
         var body = new byte[300_000];
         new Random(1).NextBytes(body);
         var value = new Sibling(new Dot(new ReplicaId(Node1, 1), 1), 1, new Value { Body = body });
@@ -56,14 +56,14 @@ public sealed class LinkActorTests : NodeTestKit
         sender.Tell(new Effect.Send(Node2, new ReplicaGetReply(new RequestId(5), StoreReadStatus.Found, record)));
         for (var chunks = 0; chunks < 5; chunks++)
         {
-            var chunk = _wire.FishForMessage<LinkChunk>(static _ => true);
+            var chunk = _wire.FishForMessage<PeerChunk>(static _ => true);
             Assert.True(chunk.Bytes.Length <= Chunks.MaxBytes);
             receiver.Tell(chunk);
         }
 
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 0, 5, 0), Wiring.Telemetry.Link.Counts));
 
-        var batch = Probe(other.Coordinator).ExpectMsg<FromNodeBatch>();
+        var batch = Probe(other.Actors.Coordinator).ExpectMsg<FromNodeBatch>();
         Assert.Equal(Node1, batch.From);
         Assert.Equal(record, Assert.IsType<ReplicaGetReply>(Assert.Single(batch.Messages)).Record);
     }
@@ -71,13 +71,12 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void A_record_is_accepted_only_with_the_fence_that_this_node_has_issued()
     {
-        var link = StartLink(Wiring);
-        var replicas = CreateTestProbe();
-        Wiring.Replicas.Router = replicas.Ref;
+        var link = StartPeerActor(Wiring);
+        var replicas = Probe(Wiring.Actors.ReplicaRouter);
         var put = new ReplicaPut(new RequestId(5), new PartitionId(3), Key.Of("b", "k"), Core.Record.Empty, default, PutReason.Write);
         link.Tell(FrameOf(Node2, 1, put));
         List<Message> received = [];
-        _wire.FishForMessage<LinkFrame>(frame =>
+        _wire.FishForMessage<PeerFrame>(frame =>
         {
             received.AddRange(Decode(frame, out _));
             return received.OfType<ReplicaPutReply>().Any();
@@ -92,9 +91,8 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void Each_message_type_is_routed_to_its_actor()
     {
-        var link = StartLink(Wiring);
-        var replicas = CreateTestProbe();
-        Wiring.Replicas.Router = replicas.Ref;
+        var link = StartPeerActor(Wiring);
+        var replicas = Probe(Wiring.Actors.ReplicaRouter);
         var key = Key.Of("b", "k");
         link.Tell(FrameOf(Node2, 1,
             new ReplicaGet(new RequestId(1), new PartitionId(3), key),
@@ -106,13 +104,13 @@ public sealed class LinkActorTests : NodeTestKit
             new ListPage(new RequestId(4), [], "b", null),
             new Ping(9)));
         Assert.Equal(3, replicas.ExpectMsg<ReplicaInput>().Partition.Index);
-        Assert.Equal(2, Probe(Wiring.Coordinator).ExpectMsg<FromNodeBatch>().Messages.Count);
-        Assert.IsType<ReplicaPutReply>(Probe(Wiring.Handoff).ExpectMsg<FromNode>().Message);
-        Assert.IsType<ListPage>(Probe(Wiring.Lister).ExpectMsg<FromNode>().Message);
-        Assert.Equal(Node2, Probe(Wiring.RingActor).ExpectMsg<Heard>().Node);
-        Assert.IsType<GossipDigest>(Probe(Wiring.RingActor).ExpectMsg<FromNode>().Message);
+        Assert.Equal(2, Probe(Wiring.Actors.Coordinator).ExpectMsg<FromNodeBatch>().Messages.Count);
+        Assert.IsType<ReplicaPutReply>(Probe(Wiring.Actors.Handoff).ExpectMsg<FromNode>().Message);
+        Assert.IsType<ListPage>(Probe(Wiring.Actors.Lister).ExpectMsg<FromNode>().Message);
+        Assert.Equal(Node2, Probe(Wiring.Actors.Ring).ExpectMsg<PeerActive>().Node);
+        Assert.IsType<GossipDigest>(Probe(Wiring.Actors.Ring).ExpectMsg<FromNode>().Message);
         // The fence is sent first: a restarted peer does not know it, and writes forwarded without it are lost.
-        var received = Decode(_wire.FishForMessage<LinkFrame>(static _ => true), out _);
+        var received = Decode(_wire.FishForMessage<PeerFrame>(static _ => true), out _);
         Assert.IsType<FenceIs>(received[0]);
         Assert.Equal(9UL, Assert.IsType<Pong>(Assert.Single(received.Skip(1))).Number);
         // The message for the nonexistent partition was dropped.
@@ -122,13 +120,13 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void Unknown_peers_forged_senders_and_malformed_frames_are_rejected_and_counted()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(FrameOf(Node2, 1, new Ping(1)));
-        Probe(Wiring.RingActor).ExpectMsg<Heard>();
-        LinkFrame[] bad =
+        Probe(Wiring.Actors.Ring).ExpectMsg<PeerActive>();
+        PeerFrame[] bad =
         [
-            new LinkFrame(new byte[] { 1, 2, 3 }),
-            new LinkFrame(ReadOnlyMemory<byte>.Empty),
+            new PeerFrame(new byte[] { 1, 2, 3 }),
+            new PeerFrame(ReadOnlyMemory<byte>.Empty),
             Frame(CreateWiring(Node3, 1, 9, Options(Node3, cluster: "other")), Node3, new Ping(1)),
             Frame(CreateWiring(Node3, 1, 9, Options(Node3, key: "another")), Node3, new Ping(1)),
             Frame(CreateWiring(Node2, 1), Node3, new Ping(1)),
@@ -138,20 +136,20 @@ public sealed class LinkActorTests : NodeTestKit
             Garbage(Node3),
         ];
         foreach (var frame in bad) link.Tell(frame);
-        link.Tell(new LinkChunk(new byte[] { 1 }));
-        link.Tell(new LinkHello(new byte[] { 1 }));
-        AwaitAssert(() => Assert.Equal(bad.Length + 2, Wiring.Counters()[CounterNames.InputsRefused]));
+        link.Tell(new PeerChunk(new byte[] { 1 }));
+        link.Tell(new HelloFrame(new byte[] { 1 }));
+        AwaitAssert(() => Assert.Equal(bad.Length + 2, Wiring.Telemetry.Counters()[CounterNames.InputsRefused]));
         link.Tell(FrameOf(Node3, 1, new GossipDigest("x", 1)));
-        Probe(Wiring.RingActor).FishForMessage<FromNode>(static m => m.From == Node3);
+        Probe(Wiring.Actors.Ring).FishForMessage<FromNode>(static m => m.From == Node3);
     }
 
     [Fact]
     public void The_holder_of_a_name_is_probed_when_another_process_claims_it()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(FrameOf(Node2, 1, new Pong(1)));
         link.Tell(FrameOf(Node2, 5, identity: 99, new Pong(1)));
-        _wire.FishForMessage<LinkFrame>(static frame => Decode(frame, out _).OfType<Ping>().Any());
+        _wire.FishForMessage<PeerFrame>(static frame => Decode(frame, out _).OfType<Ping>().Any());
     }
 
     [Fact]
@@ -159,11 +157,13 @@ public sealed class LinkActorTests : NodeTestKit
     {
         var file = Path.GetTempFileName();
         File.WriteAllText(file, "old\r\n");
-        var wiring = CreateWiring(Node1, 1, options: Options(Node1, key: "old") with { ClusterKeyFile = file });
+        var actors = new TaskCompletionSource<NodeActors>();
+        var wiring = CreateWiring(
+            Node1, 1, options: Options(Node1, key: "old") with { ClusterKeyFile = file }, actors: actors.Task);
         var keys = new ClusterKeyFile(wiring);
-        var link = StartLink(wiring);
-        wiring.Link = link;
-        var coordinator = Probe(wiring.Coordinator);
+        var link = StartPeerActor(wiring);
+        actors.SetResult(Probes() with { Peers = link });
+        var coordinator = Probe(wiring.Actors.Coordinator);
         Assert.Equal((true, false), (IsAccepted("old"), IsAccepted("new")));
         Assert.Equal(FingerprintOf("old"), Shown());
 
@@ -187,7 +187,7 @@ public sealed class LinkActorTests : NodeTestKit
             File.WriteAllText(file, text);
             keys.Check();
             keys.Check();
-            if (isApplied) coordinator.ExpectMsg<ClusterKeys>();
+            if (isApplied) coordinator.ExpectMsg<KeysChanged>();
             else coordinator.ExpectNoMsg(TimeSpan.Zero);
         }
 
@@ -196,17 +196,17 @@ public sealed class LinkActorTests : NodeTestKit
         ulong Shown()
         {
             link.Tell(new Effect.Send(Node2, new Ping(7)));
-            var reader = new WireReader(_wire.FishForMessage<LinkFrame>(f => Decode(f, out _).OfType<Ping>().Any()).Bytes.Span);
-            return PeerFrameHeader.Read(ref reader).Cluster;
+            var reader = new WireReader(_wire.FishForMessage<PeerFrame>(f => Decode(f, out _).OfType<Ping>().Any()).Bytes.Span);
+            return PeerFrameHeader.Read(ref reader).ClusterHash;
         }
 
         bool IsAccepted(string key)
         {
-            var before = wiring.Counters()[CounterNames.InputsRefused];
+            var before = wiring.Telemetry.Counters()[CounterNames.InputsRefused];
             link.Tell(Frame(CreateWiring(Node3, 1, options: Options(Node3, key: key)), Node3, new GossipDigest(key, 1)));
             var isAccepted = false;
-            AwaitCondition(() => (isAccepted = Probe(wiring.RingActor).HasMessages) || wiring.Counters()[CounterNames.InputsRefused] > before);
-            while (Probe(wiring.RingActor).HasMessages) Probe(wiring.RingActor).ReceiveOne(TimeSpan.Zero);
+            AwaitCondition(() => (isAccepted = Probe(wiring.Actors.Ring).HasMessages) || wiring.Telemetry.Counters()[CounterNames.InputsRefused] > before);
+            while (Probe(wiring.Actors.Ring).HasMessages) Probe(wiring.Actors.Ring).ReceiveOne(TimeSpan.Zero);
             return isAccepted;
         }
     }
@@ -214,28 +214,28 @@ public sealed class LinkActorTests : NodeTestKit
     [Fact]
     public void A_newer_incarnation_of_a_peer_is_accepted_from_any_address_and_the_older_one_is_rejected()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(FrameOf(Node2, 5, new Ping(1)));
-        Probe(Wiring.RingActor).ExpectMsg<Heard>();
+        Probe(Wiring.Actors.Ring).ExpectMsg<PeerActive>();
         link.Tell(Frame(CreateWiring(Node2, incarnation: 6), Node2, "akka.tcp://dynamo@10.0.0.9:9009", new Ping(1)));
-        AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.9:9009", Wiring.Peers[Node2].Address));
+        AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.9:9009", Wiring.State.Peers[Node2].Address));
         link.Tell(FrameOf(Node2, 5, new Ping(1)));
-        AwaitAssert(() => Assert.Equal(1, Wiring.Counters()[CounterNames.InputsRefused]));
-        Assert.Equal("akka.tcp://dynamo@10.0.0.9:9009", Wiring.Peers[Node2].Address);
+        AwaitAssert(() => Assert.Equal(1, Wiring.Telemetry.Counters()[CounterNames.InputsRefused]));
+        Assert.Equal("akka.tcp://dynamo@10.0.0.9:9009", Wiring.State.Peers[Node2].Address);
     }
 
     [Fact]
     public void A_rejection_by_a_peer_is_logged_once()
     {
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
         foreach (var reason in (string[])["for a reason", "for a reason", "for another"])
         {
             var rejection = new WireWriter();
-            rejection.Raw(PeerFrameHeader.Make(CreateWiring(Node3, incarnation: 1), "there"));
+            rejection.Raw(CreateWiring(Node3, incarnation: 1).FrameHeader("there"));
             rejection.Text(reason);
-            link.Tell(new LinkRefusal(rejection.ToArray()));
-            link.Tell(new LinkRefusal(new byte[] { 1 }));
+            link.Tell(new RejectionFrame(rejection.ToArray()));
+            link.Tell(new RejectionFrame(new byte[] { 1 }));
         }
 
         List<string> received = [];
@@ -254,44 +254,44 @@ public sealed class LinkActorTests : NodeTestKit
     {
         NodeId joined = new("node4"), gone = new("node5");
         const string there = "akka.tcp://dynamo@10.0.0.4:9004";
-        var link = StartLink(Wiring);
+        var link = StartPeerActor(Wiring);
         link.Tell(ViewOf(Wiring, peers: [Node2, Node3, joined, gone]));
         link.Tell(Frame(CreateWiring(joined, incarnation: 3), joined, there, new Ping(1)));
         link.Tell(Frame(CreateWiring(gone, incarnation: 3), gone, "akka.tcp://dynamo@10.0.0.5:9005", new Ping(1)));
         link.Tell(Frame(CreateWiring(Node2, incarnation: 3), Node2, "akka.tcp://dynamo@10.0.0.2:9002", new Ping(1)));
-        AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.2:9002", Wiring.Peers[Node2].Address));
+        AwaitAssert(() => Assert.Equal("akka.tcp://dynamo@10.0.0.2:9002", Wiring.State.Peers[Node2].Address));
         link.Tell(ViewOf(Wiring, peers: [Node2, Node3, joined]));
-        AwaitAssert(() => Assert.DoesNotContain(gone, Wiring.Peers.Keys));
+        AwaitAssert(() => Assert.DoesNotContain(gone, Wiring.State.Peers.Keys));
 
-        var book = new AddressBook(Wiring, (ExtendedActorSystem)Sys);
+        var book = PeerActor.LoadAddresses(Wiring, LocalAddress);
         Assert.Equal(there, book.AddressOf(joined));
         Assert.Null(book.AddressOf(gone));
         // A configured address takes precedence, because the operator may have corrected it.
         Assert.Equal(LocalAddress.ToString(), book.AddressOf(Node2));
     }
 
-    private IActorRef StartLink(NodeWiring wiring) => Sys.ActorOf(Props.Create(() => new LinkActor(wiring)));
+    private IActorRef StartPeerActor(NodeWiring wiring) => Sys.ActorOf(Props.Create(() => new PeerActor(wiring)));
 
-    private LinkFrame FrameOf(NodeId node, ulong incarnation, params Message[] messages) => FrameOf(node, incarnation, 7, messages);
+    private PeerFrame FrameOf(NodeId node, ulong incarnation, params Message[] messages) => FrameOf(node, incarnation, 7, messages);
 
-    private LinkFrame FrameOf(NodeId node, ulong incarnation, ulong identity, params Message[] messages) =>
+    private PeerFrame FrameOf(NodeId node, ulong incarnation, ulong identity, params Message[] messages) =>
         Frame(CreateWiring(node, incarnation, identity), node, messages);
 
-    private LinkFrame Frame(NodeWiring head, NodeId from, params Message[] messages) =>
+    private PeerFrame Frame(NodeWiring head, NodeId from, params Message[] messages) =>
         Frame(head, from, LocalAddress.ToString(), messages);
 
-    private static LinkFrame Frame(NodeWiring head, NodeId from, string address, params Message[] messages)
+    private static PeerFrame Frame(NodeWiring head, NodeId from, string address, params Message[] messages)
     {
         var writer = new WireWriter();
-        writer.Raw(PeerFrameHeader.Make(head, address));
+        writer.Raw(head.FrameHeader(address));
         WireCodec.WriteFrame(writer, from, messages);
-        return new LinkFrame(writer.ToArray());
+        return new PeerFrame(writer.ToArray());
     }
 
-    private LinkFrame Garbage(NodeId node) =>
-        new((byte[])[.. PeerFrameHeader.Make(CreateWiring(node, 1), LocalAddress.ToString()), 1, 200, 200, 200]);
+    private PeerFrame Garbage(NodeId node) =>
+        new((byte[])[.. CreateWiring(node, 1).FrameHeader(LocalAddress.ToString()), 1, 200, 200, 200]);
 
-    private static List<Message> Decode(LinkFrame frame, out NodeId from)
+    private static List<Message> Decode(PeerFrame frame, out NodeId from)
     {
         var reader = new WireReader(frame.Bytes.Span);
         PeerFrameHeader.Read(ref reader);
@@ -309,7 +309,7 @@ public sealed class LinkActorTests : NodeTestKit
     {
         public Forwarder(IActorRef probe) => ReceiveAny(message =>
         {
-            if (message is not (LinkHello or LinkRefusal)) probe.Forward(message);
+            if (message is not (HelloFrame or RejectionFrame)) probe.Forward(message);
         });
     }
 }

@@ -1,7 +1,4 @@
-using Akka.Actor;
-using Dynamo.Core;
-
-namespace Dynamo.Actors;
+namespace Dynamo.Core;
 
 /// <summary>The addresses of peers: configured, or learned at run time for nodes that are not configured.</summary>
 /// <remarks>
@@ -11,39 +8,35 @@ namespace Dynamo.Actors;
 internal sealed class AddressBook
 {
     /// <summary>The name of the store's metadata entry.</summary>
-    public const string Cell = "addresses";
+    public const string MetadataName = "addresses";
 
     private const int MaxAddressBytes = 500;
     private const int MaxNodes = 4096;
-    private readonly NodeWiring _wiring;
-    private readonly ExtendedActorSystem _system;
+    private readonly IReadOnlyDictionary<NodeId, string> _configured;
+    private readonly Action<byte[]> _persist;
     private readonly SortedDictionary<NodeId, string> _learned = [];
 
-    public AddressBook(NodeWiring wiring, ExtendedActorSystem system)
+    /// <param name="configured">The addresses in the node's configuration.</param>
+    /// <param name="stored">The bytes last passed to <paramref name="persist"/>, or none.</param>
+    /// <param name="persist">Called with the encoded learned addresses whenever they change.</param>
+    public AddressBook(IReadOnlyDictionary<NodeId, string> configured, ReadOnlySpan<byte> stored, Action<byte[]> persist)
     {
-        (_wiring, _system) = (wiring, system);
-        var reader = new WireReader(wiring.Store.Cell(Cell) is { } stored ? stored.Span : default);
+        (_configured, _persist) = (configured, persist);
+        var reader = new WireReader(stored);
         // Unreadable entries are learned again from peers.
         foreach (var (node, address) in Read(ref reader)) _learned[node] = address;
     }
 
     /// <summary>Returns the address of a node's actor system; null if it is unknown.</summary>
-    public string? AddressOf(NodeId node) => _wiring.Options.Endpoints.TryGetValue(node, out var endpoint)
-        ? _system.Provider.DefaultAddress.WithHost(endpoint.Host).WithPort(endpoint.Port).ToString()
-        : _learned.GetValueOrDefault(node);
+    public string? AddressOf(NodeId node) => _configured.GetValueOrDefault(node) ?? _learned.GetValueOrDefault(node);
 
     /// <summary>Returns whether a node has no configured address.</summary>
-    public bool IsUnlisted(NodeId node) => !_wiring.Options.Endpoints.ContainsKey(node);
-
-    /// <summary>Resolves the <see cref="LinkActor"/> at an address, without a uid so that it survives restarts.</summary>
-    public IActorRef LinkAt(string address) => Address.TryParse(address, out var parsed)
-        ? _system.Provider.ResolveActorRef(new RootActorPath(parsed) / "user" / "dynamo" / "link")
-        : ActorRefs.Nobody;
+    public bool IsUnconfigured(NodeId node) => !_configured.ContainsKey(node);
 
     /// <summary>Records a node's address, unless one is configured.</summary>
     public void Learn(NodeId node, string address)
     {
-        if (!IsUnlisted(node) || _learned.GetValueOrDefault(node) == address) return;
+        if (!IsUnconfigured(node) || _learned.GetValueOrDefault(node) == address) return;
         _learned[node] = address;
         Persist();
     }
@@ -85,6 +78,6 @@ internal sealed class AddressBook
     {
         var writer = new WireWriter();
         Write(writer, _learned);
-        _wiring.Store.Enqueue([new StoreChange.PutCell(Cell, writer.ToArray())], static _ => { });
+        _persist(writer.ToArray());
     }
 }

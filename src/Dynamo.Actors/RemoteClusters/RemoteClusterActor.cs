@@ -15,8 +15,8 @@ internal sealed record FromRemoteCluster(ulong Link, NodeId From, IReadOnlyList<
 /// <summary>Carries all traffic between this node and the nodes of the linked cluster.</summary>
 /// <remarks>
 /// <code>
-///   out: state machines -> LinkActor (stamps) -> one outbox per remote node -> frame -> remote client listener
-///   in:  inbound or outbound connection -> frame -> LinkActor (admits or drops) -> state machines
+///   out: state machines -> PeerActor (adds the fence) -> one outbox per remote node -> frame -> remote client listener
+///   in:  inbound or outbound connection -> frame -> PeerActor (admits or drops) -> state machines
 /// </code>
 /// Connections are opened on demand with the client protocol, and messages are queued until the remote node has
 /// reported its cluster and protocol level. A node that cannot be dialled is sent its messages over the connection
@@ -33,16 +33,18 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly SortedDictionary<NodeId, RemoteNode> _nodes = [];
-    private readonly List<RemoteNode> _dirty = [];
+    private readonly List<RemoteNode> _nodesToFlush = [];
     private readonly SortedDictionary<string, string> _connectionErrors = new(StringComparer.Ordinal);
     private readonly Action _flush;
+
+    // Queues the messages for "any remote node" until there is a connection.
     private RemoteNode _anyNode = new();
     private List<EndpointState> _contacts = [];
     private NodeConnections? _connections;
     private ClusterLink? _link;
     private ulong? _ringVersion;
-    private ulong _transfers = NodeWiring.Entropy() >> 16;
-    private bool _flushing;
+    private ulong _lastTransferId = NodeWiring.Entropy() >> 16;
+    private bool _isFlushScheduled;
 
     public RemoteClusterActor(NodeWiring wiring)
     {
@@ -55,13 +57,15 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Creates an empty pool of connections to another cluster, owned by an actor.</summary>
-    public static NodeConnections CreateConnections(IActorContext actor) => new(actor.System, actor.Self, new Dialler(Encryption(actor.System), DialTimeout), ResponseTimeout, DrainTimeout)
+    public static NodeConnections CreateConnections(IActorContext actor) => new(
+        actor.System, actor.Self, new Dialler(Encryption(actor.System), DialTimeout), ResponseTimeout, DrainTimeout)
     {
         AcceptedKinds = ClientSerializer.KindsToClient + ClientSerializer.RemoteClusterKinds,
     };
 
     /// <summary>Returns the endpoints listed in a <see cref="ClusterLink.Address"/>.</summary>
-    public static List<EndpointState> ParseEndpoints(string address) => [.. address.Split(',').Select(Contact.Parse).OfType<Contact>().Select(PlaceOf)];
+    public static List<EndpointState> ParseEndpoints(string address) =>
+        [.. address.Split(',').Select(Contact.Parse).OfType<Contact>().Select(EndpointOf)];
 
     protected override void PreStart()
     {
@@ -80,14 +84,14 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
                 Enqueue(send, now);
                 break;
             case Flush:
-                _flushing = false;
-                foreach (var node in _dirty.ToList()) FlushNode(node, now);
+                _isFlushScheduled = false;
+                foreach (var node in _nodesToFlush.ToList()) FlushNode(node, now);
                 break;
-            case RemoteClusterFrame frame when Sender is ClientConnection line:
-                OnFrame(line, frame, now);
+            case RemoteClusterFrame frame when Sender is ClientConnection connection:
+                OnFrame(connection, frame, now);
                 break;
-            case RingSnapshot snapshot when Sender is ClientConnection { Endpoint: { } place } line:
-                OnRing(line, place, snapshot, now);
+            case RingSnapshot snapshot when Sender is ClientConnection { Endpoint: { } endpoint } connection:
+                OnRing(connection, endpoint, snapshot, now);
                 break;
             case DialResult dialled when _contacts.Contains(dialled.Endpoint) || _nodes.Values.Any(node => node.Endpoint == dialled.Endpoint):
                 _connections!.OnDialled(dialled, NewRingRequest(), now);
@@ -128,47 +132,48 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
     {
         _connections?.Close();
         _nodes.Clear();
-        _dirty.Clear();
+        _nodesToFlush.Clear();
         ClearConnectionErrors();
         (_link, _anyNode, _ringVersion, _connections, _contacts) = (link, new RemoteNode(), null, null, []);
         if (link is null) return;
         (_connections, _contacts) = (CreateConnections(Context), ParseEndpoints(link.Address));
-        if (_contacts.Count == 0) _wiring.RemoteClusterError = "The link has no address of a node there.";
+        if (_contacts.Count == 0) _wiring.State.RemoteClusterError = "The link has no address for any remote node.";
     }
 
-    private static EndpointState PlaceOf(Contact contact) => new(contact, new Address("akka", AkkaSettings.SystemName, contact.Host, contact.Port));
+    private static EndpointState EndpointOf(Contact contact) =>
+        new(contact, new Address("akka", AkkaSettings.SystemName, contact.Host, contact.Port));
 
     private RingRequest NewRingRequest() => new(_ringVersion);
-
-    // ---- out ----
 
     private void Enqueue(Effect.Send send, Instant now)
     {
         if (_link is null) return;
-        var node = RemoteCluster.UnqualifiedNameOf(send.To) is { IsNone: false } name ? NodeOf(name) : _nodes.Values.FirstOrDefault(static any => any.Way is not null) ?? _anyNode;
-        if (node.Waiting.Count == 0)
+        var node = RemoteCluster.UnqualifiedNameOf(send.To) is { IsNone: false } name
+            ? NodeOf(name)
+            : _nodes.Values.FirstOrDefault(static any => any.Channel is not null) ?? _anyNode;
+        if (node.Outbox.Count == 0)
         {
-            _dirty.Add(node);
+            _nodesToFlush.Add(node);
             node.QueuedSince = now;
         }
 
-        var at = node.Waiting.Entries.Length;
-        WireCodec.Write(node.Waiting.Entries, send.Message);
-        node.Waiting.Add(at);
+        var at = node.Outbox.Entries.Length;
+        WireCodec.Write(node.Outbox.Entries, send.Message);
+        node.Outbox.Add(at);
         _wiring.Telemetry.Link.CountMessage(isOfRequest: false);
-        if (node.Waiting.IsFull) FlushNode(node, now);
-        if (_flushing || _dirty.Count == 0) return;
-        _flushing = true;
+        if (node.Outbox.IsFull) FlushNode(node, now);
+        if (_isFlushScheduled || _nodesToFlush.Count == 0) return;
+        _isFlushScheduled = true;
         Context.Dispatcher.Schedule(_flush);
     }
 
     // Messages wait only briefly for a connection and are then dropped; their senders retry.
     private void FlushNode(RemoteNode node, Instant now)
     {
-        if (node.Way is null) Dial(node, now);
-        if (node.Way is null && !node.Waiting.IsFull && now < node.QueuedSince + ResponseTimeout) return;
-        node.Waiting.Flush((count, messages) => node.Way is { } way && Send(way, count, messages));
-        _dirty.Remove(node);
+        if (node.Channel is null) Dial(node, now);
+        if (node.Channel is null && !node.Outbox.IsFull && now < node.QueuedSince + ResponseTimeout) return;
+        node.Outbox.Flush((count, messages) => node.Channel is { } channel && Send(channel, count, messages));
+        _nodesToFlush.Remove(node);
     }
 
     private void Dial(RemoteNode node, Instant now)
@@ -177,84 +182,89 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         else foreach (var contact in _contacts) _connections!.RequestRing(contact, NewRingRequest(), now);
     }
 
-    private bool Send(INodeChannel way, int count, ReadOnlySpan<byte> messages)
+    private bool Send(INodeChannel channel, int count, ReadOnlySpan<byte> messages)
     {
         _writer.Clear();
         _writer.Fixed64(_link!.Id);
         WireCodec.WriteFrame(_writer, _wiring.Self, count, messages);
         _wiring.Telemetry.Link.CountFrame(isOfRequest: false);
-        if (_writer.Length <= Chunks.MaxBytes) return way.TrySend(new RemoteClusterFrame(_writer.ToArray(), IsChunk: false));
+        if (_writer.Length <= Chunks.MaxBytes) return channel.TrySend(new RemoteClusterFrame(_writer.ToArray(), IsChunk: false));
         var frame = _writer.ToArray().AsMemory();
         if (frame.Length > MaxTransferBytes)
         {
-            _rejections.Note("to send a message", _wiring.Self.Name, $"it has {frame.Length} bytes and {MaxTransferBytes} are allowed");
+            _rejections.TooLarge(frame.Length, MaxTransferBytes);
             return false;
         }
 
-        foreach (var chunk in Chunks.Split(++_transfers, frame[HeaderBytes..], HeaderBytes))
-            if (!way.TrySend(new RemoteClusterFrame((byte[])[.. frame[..HeaderBytes].Span, .. chunk], IsChunk: true))) return false;
+        foreach (var chunk in Chunks.Split(++_lastTransferId, frame[HeaderBytes..], HeaderBytes))
+            if (!channel.TrySend(new RemoteClusterFrame((byte[])[.. frame[..HeaderBytes].Span, .. chunk], IsChunk: true))) return false;
         return true;
     }
 
-    // ---- in ----
-
-    private void OnFrame(ClientConnection line, RemoteClusterFrame frame, Instant now)
+    private void OnFrame(ClientConnection connection, RemoteClusterFrame frame, Instant now)
     {
-        if (line.Endpoint is { } place && place.Channel == line) place.AwaitingResponseSince = null;
+        if (connection.Endpoint is { } endpoint && endpoint.Channel == connection) endpoint.AwaitingResponseSince = null;
         var reader = new WireReader(frame.Bytes.Span);
         var id = reader.Fixed64();
         if (reader.Failed || id != _link?.Id)
         {
             // Expected for a moment when one cluster has created or removed the link and the other has not.
-            _wiring.Observe(new Observation.InputRefused($"{line.RemoteEndPoint}", "The cluster has no such link."));
+            _wiring.Observe(new Observation.InputRefused($"{connection.RemoteEndPoint}", "The cluster has no such link."));
             return;
         }
 
         var bytes = frame.Bytes.Span[reader.Position..];
         if (frame.IsChunk)
         {
-            _assembler.Add(line, bytes, now, out var whole, out var chunkError);
-            if (chunkError.Length > 0) _rejections.Note("a chunk", $"{line.RemoteEndPoint}", chunkError);
+            if (_assembler.Add(connection, bytes, now, out var whole) is { } chunkError)
+                _rejections.Rejected("a chunk", $"{connection.RemoteEndPoint}", chunkError.Message);
             if (whole is null) return;
             bytes = whole;
         }
 
         if (!WireCodec.TryReadFrame(bytes, out var from, out var messages, out var error))
         {
-            _rejections.Note("a frame", $"{line.RemoteEndPoint}", error);
+            _rejections.Rejected("a frame", $"{connection.RemoteEndPoint}", error);
             return;
         }
 
-        if (line.Endpoint is null) NodeOf(from).Inbound = line;
-        _wiring.Link.Tell(new FromRemoteCluster(id, from, messages));
+        if (connection.Endpoint is null) NodeOf(from).Inbound = connection;
+        _wiring.Actors.Peers.Tell(new FromRemoteCluster(id, from, messages));
     }
 
-    private void OnRing(ClientConnection line, EndpointState place, RingSnapshot snapshot, Instant now)
+    private void OnRing(ClientConnection connection, EndpointState endpoint, RingSnapshot snapshot, Instant now)
     {
-        if (place.Channel == line) place.AwaitingResponseSince = null;
-        if (_link is null || line.IsClosed) return;
-        var error = snapshot.Founding.ClusterId != _link.ClusterId ? $"The cluster {snapshot.Founding.ClusterName} answers there, and it is not the linked one"
+        if (endpoint.Channel == connection) endpoint.AwaitingResponseSince = null;
+        if (_link is null || connection.IsClosed) return;
+        var error = snapshot.Founding.ClusterId != _link.ClusterId
+                ? $"The address belongs to the cluster {snapshot.Founding.ClusterName}, which is not the linked one"
             : snapshot.FormatLevel < ClusterLink.Level ? "Not all remote nodes support links: upgrade them first"
-            : "";
-        if (error.Length > 0)
+            : null;
+        if (error is not null)
         {
-            line.Dispose();
-            ReportConnectionError(place, error);
+            connection.Dispose();
+            ReportConnectionError(endpoint, error);
             return;
         }
 
         _ringVersion = snapshot.Version;
-        foreach (var gone in _nodes.Keys.Except(snapshot.Nodes.Select(static node => node.Id)).Where(node => _nodes[node].Way is null).ToList()) _nodes.Remove(gone);
+        foreach (var removed in _nodes.Keys.Except(snapshot.Nodes.Select(static node => node.Id)).ToList())
+            if (_nodes[removed].Channel is null) _nodes.Remove(removed);
         foreach (var member in snapshot.Nodes)
-            if (NodeOf(member.Id) is var remote && Contact.Parse(member.Address) is { } contact && contact != remote.Endpoint?.Contact) remote.Endpoint = PlaceOf(contact);
-        line.Node = snapshot.Teller;
-        var node = NodeOf(line.Node);
-        if (node.Dialled != line) _connections!.Retire(node.Dialled, now);
-        node.Dialled = line;
-        if (node.Waiting.Count > 0) FlushNode(node, now);
-        if (_anyNode.Waiting.Count > 0)
         {
-            _anyNode.Dialled = line;
+            var remote = NodeOf(member.Id);
+            if (Contact.Parse(member.Address) is { } contact && contact != remote.Endpoint?.Contact)
+                remote.Endpoint = EndpointOf(contact);
+        }
+
+        connection.Node = snapshot.Teller;
+        var node = NodeOf(connection.Node);
+        if (node.Outbound != connection) _connections!.Retire(node.Outbound, now);
+        node.Outbound = connection;
+        if (node.Outbox.Count > 0) FlushNode(node, now);
+        if (_anyNode.Outbox.Count > 0)
+        {
+            _anyNode.Outbound = connection;
             FlushNode(_anyNode, now);
             _anyNode = new RemoteNode();
         }
@@ -276,25 +286,25 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         _connections.Expire(now);
         foreach (var node in _nodes.Values)
         {
-            if (node.Dialled is { IsClosed: false, Endpoint: { } place }) _connections.RequestRing(place, NewRingRequest(), now);
+            if (node.Outbound is { IsClosed: false, Endpoint: { } endpoint }) _connections.RequestRing(endpoint, NewRingRequest(), now);
             else if (node.Inbound is not null) Dial(node, now);
         }
 
-        foreach (var node in _dirty.ToList()) FlushNode(node, now);
-        if (_nodes.Values.Any(static node => node.Way is not null)) ClearConnectionErrors();
+        foreach (var node in _nodesToFlush.ToList()) FlushNode(node, now);
+        if (_nodes.Values.Any(static node => node.Channel is not null)) ClearConnectionErrors();
     }
 
-    private void ReportConnectionError(EndpointState place, string reason)
+    private void ReportConnectionError(EndpointState endpoint, string reason)
     {
-        _connectionErrors[place.Contact.ToString()] = reason;
-        if (_nodes.Values.All(static node => node.Way is null))
-            _wiring.RemoteClusterError = string.Join(' ', _connectionErrors.Select(static error => $"{error.Key}: {error.Value}."));
+        _connectionErrors[endpoint.Contact.ToString()] = reason;
+        if (_nodes.Values.All(static node => node.Channel is null))
+            _wiring.State.RemoteClusterError = string.Join(' ', _connectionErrors.Select(static error => $"{error.Key}: {error.Value}."));
     }
 
     private void ClearConnectionErrors()
     {
         _connectionErrors.Clear();
-        _wiring.RemoteClusterError = "";
+        _wiring.State.RemoteClusterError = null;
     }
 
     /// <summary>A node of the linked cluster.</summary>
@@ -303,14 +313,14 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         /// <summary>The endpoint that its cluster reports for it; null until the ring has been fetched.</summary>
         public EndpointState? Endpoint { get; set; }
 
-        public ClientConnection? Dialled { get; set; }
+        public ClientConnection? Outbound { get; set; }
 
         public ClientConnection? Inbound { get; set; }
 
         /// <summary>An open connection, preferably the outbound one; null if there is none.</summary>
-        public INodeChannel? Way => Dialled is { IsClosed: false } ? Dialled : Inbound is { IsClosed: false } ? Inbound : null;
+        public INodeChannel? Channel => Outbound is { IsClosed: false } ? Outbound : Inbound is { IsClosed: false } ? Inbound : null;
 
-        public Outbox Waiting { get; } = new(WireCodec.MaxMessages);
+        public Outbox Outbox { get; } = new(WireCodec.MaxMessages);
 
         /// <summary>The time at which the oldest queued message was enqueued.</summary>
         public Instant QueuedSince { get; set; }

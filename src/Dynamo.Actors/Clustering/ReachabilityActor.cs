@@ -17,7 +17,7 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly SortedDictionary<NodeId, PeerProcess> _peers = [];
 
-    // Both are keyed by process; see IslandActor.Describe.
+    // Both are keyed by process; see ClusterJoinActor.ProcessIdOf.
     private readonly Dictionary<string, Member> _members = [];
     private readonly HashSet<string> _unreachable = [];
 
@@ -51,7 +51,7 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
             case ClusterEvent.IMemberEvent m:
                 _members[ProcessOf(m.Member)] = m.Member;
                 break;
-            case PeerHello hello:
+            case HelloAccepted hello:
                 OnHello(hello.Node, hello.Hello.Process);
                 break;
             case HelloRejected rejected:
@@ -69,7 +69,7 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
         }
     }
 
-    private static string ProcessOf(Member member) => IslandActor.Describe(member.UniqueAddress);
+    private static string ProcessOf(Member member) => ClusterJoinActor.ProcessIdOf(member.UniqueAddress);
 
     // The verdict is repeated with each hello, because the ring actor may have restarted or not have known the peer.
     private void OnHello(NodeId node, string process)
@@ -97,7 +97,7 @@ internal sealed class ReachabilityActor(NodeWiring wiring) : UntypedActor, IWith
         return _cluster.FailureDetector.IsMonitoring(member.Address) ? PeerVerdict.Reachable : PeerVerdict.None;
     }
 
-    private void Report(NodeId node, PeerVerdict verdict) => wiring.RingActor.Tell(new ClusterVerdict(node, verdict));
+    private void Report(NodeId node, PeerVerdict verdict) => wiring.Actors.Ring.Tell(new ClusterVerdict(node, verdict));
 
     private sealed class PeerProcess(string process)
     {

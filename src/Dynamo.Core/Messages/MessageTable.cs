@@ -1,0 +1,126 @@
+using System.Diagnostics;
+using static Dynamo.Core.MessageTraits;
+using Tag = Dynamo.Core.MessageTag;
+using To = Dynamo.Core.MessageRoom;
+
+namespace Dynamo.Core;
+
+/// <summary>The description of every message, which the codec, the router, fencing, links and metrics read.</summary>
+internal static class MessageTable
+{
+    /// <summary>The tag of messages that never leave their node and have no encoding.</summary>
+    public const Tag NodeLocal = 0;
+
+    /// <summary>Returns a message's tag, protocol level, destination, traits and partition.</summary>
+    public static MessageDescriptor Describe(this Message message) => message switch
+    {
+        // Gets and puts. They come first because the cases are tested in order.
+        ReplicaGet m => new(Tag.ReplicaGet, 0, To.Replica, PurposeOf(m.Id), m.Partition),
+        ReplicaGetReply m => new(Tag.ReplicaGetReply, 0, ReaderOf(m.Id), PurposeOf(m.Id)),
+        ReplicaPut m => new(Tag.ReplicaPut, 0, To.Replica, Fenced | PurposeOf(m.Reason), m.Partition),
+        ReplicaPutReply m => new(Tag.ReplicaPutReply, 0, WriterOf(m.Id), PurposeOf(m.Id)),
+        CoordinateWrite m => new(NodeLocal, 0, To.Replica, Request, m.Partition),
+        CoordinateWriteReply => new(NodeLocal, 0, To.Coordinator, Request),
+        ReplicaDigest m => new(Tag.ReplicaDigest, 0, To.Replica, Request, m.Partition),
+        ReplicaDigestReply => new(Tag.ReplicaDigestReply, 0, To.Coordinator, Request),
+        VersionAsk m => new(Tag.VersionAsk, 3, To.Replica, Request, m.Partition),
+        VersionReply => new(Tag.VersionReply, 3, To.Coordinator, Request),
+        ForwardPut => new(Tag.ForwardPut, 0, To.Coordinator, Request | Fenced),
+        ForwardAccepted => new(Tag.ForwardAccepted, 0, To.Coordinator, Request),
+        ForwardReply m => new(Tag.ForwardReply, 0, ReaderOf(m.Id), Request | CrossesLinks),
+        ForwardIncrement => new(Tag.ForwardIncrement, 0, To.Coordinator, Request),
+        IncrementTicket => new(Tag.IncrementTicket, 0, To.Coordinator, Request),
+
+        // Listings and secondary indexes.
+        ListPage => new(Tag.ListPage, 0, To.Lister, Request),
+        ListPageReply => new(Tag.ListPageReply, 0, To.Coordinator, Request),
+        IndexPage => new(Tag.IndexPage, 4, To.Lister, Request),
+        IndexPageReply => new(Tag.IndexPageReply, 4, To.Coordinator, Request),
+        OutlineGet m => new(Tag.OutlineGet, 4, To.Lister, PurposeOf(m.Id) | CrossesLinks),
+        OutlineGetReply m => new(Tag.OutlineGetReply, 4, ReaderOf(m.Id), PurposeOf(m.Id) | CrossesLinks),
+        IndexDoubt => new(Tag.IndexDoubt, 4, To.Lister),
+
+        // Cross-cluster replication.
+        ForwardMerge => new(Tag.ForwardMerge, 5, To.Coordinator, Fenced | CrossesLinks),
+        LinkKeys => new(Tag.LinkKeys, 5, To.Sync, CrossesLinks),
+        AbroadAsk => new(Tag.AbroadAsk, 5, To.Sync, CrossesLinks),
+        AbroadIs => new(Tag.AbroadIs, 5, To.Sync, CrossesLinks),
+        AbroadSeen => new(NodeLocal, 0, To.Membership),
+
+        // Anti-entropy and dot leases.
+        TreeGet m => new(Tag.TreeGet, 0, To.Replica, CrossesLinks, m.Partition),
+        TreeGetReply => new(Tag.TreeGetReply, 0, To.Sync, CrossesLinks),
+        LeafGet m => new(Tag.LeafGet, 0, To.Replica, CrossesLinks, m.Partition),
+        LeafGetReply => new(Tag.LeafGetReply, 0, To.Sync, CrossesLinks),
+        TreeDoubt m => new(Tag.TreeDoubt, 0, To.Replica, None, m.Partition),
+        SyncKeys => new(NodeLocal, 0, To.Sync),
+        LeaseAsk m => new(Tag.LeaseAsk, 0, To.Replica, None, m.Partition),
+        LeaseReply m => new(Tag.LeaseReply, 0, To.Replica, None, m.Partition),
+
+        // Tombstone reaping.
+        ReapAsk { Stage: ReapStage.Idle } => new(Tag.ReapAsk, 0, To.Coordinator, CrossesLinks),
+        ReapAsk { Stage: ReapStage.IdleSync } => new(Tag.ReapAsk, 0, To.Sync, CrossesLinks),
+        ReapAsk { Stage: ReapStage.Fence } => new(Tag.ReapAsk, 0, To.Gate, CrossesLinks),
+        ReapAsk m => new(Tag.ReapAsk, 0, To.Replica, CrossesLinks, m.Partition),
+        ReapReply => new(Tag.ReapReply, 0, To.Reaper, CrossesLinks),
+        ReapRemove m => new(Tag.ReapRemove, 0, To.Replica, CrossesLinks, m.Partition),
+        ReapedIs m => new(Tag.ReapedIs, 0, To.Replica, CrossesLinks, m.Partition),
+        ReapedAsk m => new(Tag.ReapedAsk, 0, To.Replica, None, m.Partition),
+        ReapedReply => new(Tag.ReapedReply, 0, To.Sync),
+        FenceIs => new(Tag.FenceIs, 0, To.Gate, CrossesLinks),
+        ReapCandidates m => new(NodeLocal, 0, To.Replica, None, m.Partition),
+        ReapCandidatesReply => new(NodeLocal, 0, To.Reaper),
+
+        // Failure detection, gossip and membership.
+        Ping => new(Tag.Ping, 0, To.FailureDetector),
+        Pong => new(Tag.Pong, 0, To.FailureDetector),
+        ClockAsk => new(Tag.ClockAsk, 3, To.Clocks),
+        ClockIs => new(Tag.ClockIs, 3, To.Clocks),
+        GossipDigest => new(Tag.GossipDigest, 0, To.Gossip),
+        GossipState => new(Tag.GossipState, 0, To.Gossip),
+        PropertyDigests => new(Tag.PropertyDigests, 3, To.Gossip),
+        MembershipDigest => new(Tag.MembershipDigest, 0, To.Membership),
+        MembershipState => new(Tag.MembershipState, 0, To.Membership),
+        GainsHeld or StoreFilled or RequestsEnded => new(NodeLocal, 0, To.Membership),
+        DropRows m => new(NodeLocal, 0, To.Replica, None, m.Partition),
+        _ => throw new UnreachableException($"{message.GetType().Name} has no entry in {nameof(MessageTable)}."),
+    };
+
+    // Handoff and anti-entropy send the same messages as a coordinator, and mark their request ids.
+    private static To ReaderOf(RequestId id) => id.IsSync ? To.Sync : To.Coordinator;
+
+    private static To WriterOf(RequestId id) => id.IsHandoff ? To.Handoff : ReaderOf(id);
+
+    private static MessageTraits PurposeOf(RequestId id) => id.IsHandoff || id.IsSync ? None : Request;
+
+    private static MessageTraits PurposeOf(PutReason reason) =>
+        reason is PutReason.Write or PutReason.ReadRepair ? Request : None;
+}
+
+/// <summary>An entry of <see cref="MessageTable"/>.</summary>
+/// <param name="Tag">The first byte of the encoding, or <see cref="MessageTable.NodeLocal"/>.</param>
+/// <param name="Level">The lowest protocol level (<see cref="FormatLevel"/>) that supports the message.</param>
+/// <param name="Destination">The state machine that handles the message.</param>
+/// <param name="Traits">The rules that apply to the message in transit.</param>
+/// <param name="Partition">The partition, if the destination is a replica.</param>
+internal readonly record struct MessageDescriptor(
+    Tag Tag, int Level, To Destination, MessageTraits Traits = None, PartitionId Partition = default)
+{
+    public bool Has(MessageTraits trait) => (Traits & trait) != 0;
+}
+
+/// <summary>The rules that apply to a message in transit.</summary>
+[Flags]
+internal enum MessageTraits : byte
+{
+    None = 0,
+
+    /// <summary>It serves a client request. The metrics count any other message as background work.</summary>
+    Request = 1,
+
+    /// <summary>It is an <see cref="IFencedWrite"/>. An unfenced write could resurrect a deleted value.</summary>
+    Fenced = 2,
+
+    /// <summary>It is accepted from a node of the linked cluster.</summary>
+    CrossesLinks = 4,
+}

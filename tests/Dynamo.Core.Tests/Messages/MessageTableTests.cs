@@ -1,0 +1,93 @@
+using System.Runtime.CompilerServices;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>Pins each column of the message table, and requires an entry for every message type.</summary>
+public sealed class MessageTableTests
+{
+    private static readonly Message[] All = [.. typeof(Message).Assembly.GetTypes()
+        .Where(static type => type.IsSubclassOf(typeof(Message)))
+        .Select(static type => (Message)RuntimeHelpers.GetUninitializedObject(type))];
+
+    [Fact]
+    public void Every_message_has_an_entry_with_its_own_tag_or_none()
+    {
+        Assert.NotEmpty(All);
+        Assert.All(All, static message => Assert.Equal(
+            Enum.TryParse<MessageTag>(message.GetType().Name, out var tag) ? tag : MessageTable.NodeLocal,
+            message.Describe().Tag));
+    }
+
+    [Fact]
+    public void A_message_has_the_level_that_introduced_its_tag()
+    {
+        foreach (var entry in All.Select(MessageTable.Describe))
+        {
+            int? released = (int)entry.Tag switch
+            {
+                <= 15 or (>= 20 and <= 31) or (>= 36 and <= 41) => 0,
+                >= 42 and <= 46 => VersionAsk.Level,
+                >= 47 and <= 51 => FindRequest.Level,
+                >= 52 and <= 55 => ClusterLink.Level,
+                _ => null,
+            };
+            Assert.InRange(entry.Level, released ?? 6, released ?? FormatLevel.Newest);
+        }
+    }
+
+    [Fact]
+    public void Exactly_the_messages_that_carry_a_write_are_fenced()
+    {
+        const string fenced = "ForwardMerge ForwardPut ReplicaPut";
+        Assert.Equal(fenced, NamesWith(MessageTraits.Fenced));
+        Assert.Equal(fenced, Names(static m => m is IFencedWrite));
+        Assert.Equal(fenced, Names(static m => m is not FenceIs && m.GetType().GetProperty(nameof(Fence)) is not null));
+    }
+
+    [Fact]
+    public void Exactly_these_messages_cross_links() => Assert.Equal(
+        "AbroadAsk AbroadIs FenceIs ForwardMerge ForwardReply LeafGet LeafGetReply LinkKeys OutlineGet OutlineGetReply "
+        + "ReapAsk ReapRemove ReapReply ReapedIs TreeGet TreeGetReply",
+        NamesWith(MessageTraits.CrossesLinks));
+
+    [Fact]
+    public void Exactly_these_messages_can_serve_a_client_request() => Assert.Equal(
+        "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
+        + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply ReplicaDigest ReplicaDigestReply "
+        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAsk VersionReply",
+        NamesWith(MessageTraits.Request));
+
+    [Theory]
+    [InlineData(0, MessageRoom.Coordinator, true)]
+    [InlineData(RequestId.SyncBit, MessageRoom.Sync, false)]
+    [InlineData(RequestId.HandoffBit, MessageRoom.Handoff, false)]
+    public void A_response_is_routed_and_classified_by_its_request_id(ulong bit, MessageRoom requester, bool isRequest)
+    {
+        var id = new RequestId(7 | bit);
+        var reply = new ReplicaPutReply(id, true, WriteRefusal.None, default);
+        Assert.Equal(requester, reply.Describe().Destination);
+        Message[] messages =
+        [
+            reply, new ReplicaGetReply(id, StoreReadStatus.Missing, Record.Empty), new OutlineGet(id, []),
+            new OutlineGetReply(id, [], Failed: false),
+        ];
+        Assert.All(messages, message => Assert.Equal(isRequest, message.Describe().Has(MessageTraits.Request)));
+    }
+
+    [Theory]
+    [InlineData(PutReason.Write, true)]
+    [InlineData(PutReason.ReadRepair, true)]
+    [InlineData(PutReason.Handoff, false)]
+    [InlineData(PutReason.AntiEntropy, false)]
+    public void A_replica_put_goes_to_its_partition_and_is_classified_by_its_reason(PutReason reason, bool isRequest)
+    {
+        var put = new ReplicaPut(new RequestId(7), new PartitionId(5), Key.Of("b", "k"), Record.Empty, default, reason);
+        Assert.Equal(isRequest, put.Describe().Has(MessageTraits.Request));
+        Assert.Equal((MessageRoom.Replica, 5), (put.RoomOf(out var partition), partition.Index));
+    }
+
+    private static string NamesWith(MessageTraits trait) => Names(message => message.Describe().Has(trait));
+
+    private static string Names(Func<Message, bool> matches) =>
+        string.Join(' ', All.Where(matches).Select(static m => m.GetType().Name).Order(StringComparer.Ordinal));
+}
