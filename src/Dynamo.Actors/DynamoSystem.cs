@@ -227,7 +227,8 @@ public sealed partial class DynamoSystem
     /// <summary>Stages a membership change. Returns "" or an error message; null if the node has stopped.</summary>
     /// <param name="change">The change.</param>
     /// <param name="force">Whether a node that is reachable may be removed.</param>
-    public Task<string?> Stage(MembershipChange change, bool force) => Membership((ring, _) => ring.Stage(change, force));
+    public Task<string?> Stage(MembershipChange change, bool force) =>
+        Membership((ring, _) => ring.Stage(change, force)?.Message ?? "");
 
     /// <summary>Discards the changes staged on this node.</summary>
     public Task<MembershipNow?> ClearStaged() => Membership(static (ring, _) =>
@@ -245,7 +246,7 @@ public sealed partial class DynamoSystem
     {
         var plan = ring.Plan();
         var error = check(plan);
-        return Tuple.Create(plan, error.Length > 0 ? error : ring.Commit(plan, effects));
+        return Tuple.Create(plan, error.Length > 0 ? error : ring.Commit(plan, effects)?.Message ?? "");
     });
 
     /// <summary>Runs a function on the ring actor; returns null if the node has stopped.</summary>

@@ -43,10 +43,9 @@ public sealed class AddressTests
         NodeEndpoint At(string host, int node) => new(host, ports[LoopbackCluster.Name(node)].Port);
     }
 
-    [Fact]
+    [IPv6Fact]
     public async Task Nodes_with_IPv6_addresses_form_a_cluster()
     {
-        if (!Socket.OSSupportsIPv6) return;
         await using var cluster = LoopbackCluster.Of(2);
         cluster.Endpoints = cluster.Endpoints.SetItems(cluster.Endpoints.Select(static e => KeyValuePair.Create(e.Key, new NodeEndpoint("::1", e.Value.Port))).ToList());
         await cluster.Start(1);
@@ -120,5 +119,10 @@ public sealed class AddressTests
         {
             if (warning.Message is NodeEvent { Name: EventNames.WrongAddress } nodeEvent) message.TrySetResult(nodeEvent.Sentence);
         });
+    }
+
+    private sealed class IPv6FactAttribute : FactAttribute
+    {
+        public IPv6FactAttribute() => Skip = Socket.OSSupportsIPv6 ? null : "Needs IPv6.";
     }
 }

@@ -207,11 +207,11 @@ public sealed class MembershipTests
     private static bool HasDeparted(LoopbackCluster cluster, int node) => cluster[node].View.Rings is { HasDeparted: true };
 
     private static async Task<string> Stage(DynamoSystem node, MembershipChange change, bool force = false) =>
-        (await node.Membership((membership, _) => membership.Stage(change, force)))!;
+        (await node.Stage(change, force))!;
 
     internal static async Task Commit(DynamoSystem node, MembershipChange change, bool force = false)
     {
         Assert.Equal("", await Stage(node, change, force));
-        Assert.Equal("", await node.Membership(static (membership, effects) => membership.Commit(membership.Plan(), effects)));
+        Assert.Equal("", (await node.Commit(static _ => ""))!.Item2);
     }
 }

@@ -33,9 +33,7 @@ internal sealed class ConfiguredLink(string name, ulong id, string address)
             if (now < _possibleSince + (DelayPerMember * view.SelfIndex)) return false;
             var change = new MembershipChange.Link(
                 new ClusterLink(name, remote.ClusterId, id, address), new ChangeOrigin(view.Self, "settings", now));
-            var text = ring.Stage(change, force: false);
-            if (text.Length == 0) text = ring.Commit(ring.Plan(), effects);
-            error = text.Length == 0 ? null : DynamoError.Precondition(text);
+            error = ring.Stage(change, force: false) ?? ring.Commit(ring.Plan(), effects);
             ring.Membership.Staged.Clear();
         }
 

@@ -30,7 +30,7 @@ internal sealed class LinkBarrier
             select (partition, nVal)).ToList();
         foreach (var share in owned.Chunk((owned.Count / Concurrency) + 1))
         {
-            var comparisons = new LinkComparisons(view.Self, peers, sender, every: TimeSpan.Zero, nextId)
+            var comparisons = new LinkComparisons(view.Self, peers, sender, interval: TimeSpan.Zero, nextId)
             {
                 ChoosePeer = Counterpart,
                 SendsUnconditionally = true,

@@ -4,22 +4,24 @@ namespace Dynamo.Core;
 /// <param name="self">The local node.</param>
 /// <param name="peers">The remote nodes.</param>
 /// <param name="sender">Receives the keys that differ.</param>
-/// <param name="every">The interval between routine comparisons of a partition, or zero for none.</param>
+/// <param name="interval">The interval between routine comparisons of a partition, or zero for none.</param>
 /// <param name="nextId">Generates request ids.</param>
-internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender sender, TimeSpan every, Func<RequestId> nextId)
+internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender sender, TimeSpan interval, Func<RequestId> nextId)
 {
     // Backpressure: while the sender has this many keys queued, further differences wait in the exchange.
     private const int MaxQueuedKeys = 4096;
+
+    // The time of the next comparison of each assigned Merkle tree. A partition has one tree per n_val.
     private readonly SortedDictionary<(int Partition, int NVal), Instant> _due = [];
     private readonly SortedSet<(Instant Due, int Partition, int NVal)> _byDueTime = [];
 
     // The trees that may differ in keys that the sender has not queued.
-    private readonly SortedSet<(int Partition, int NVal)> _behind = [];
+    private readonly SortedSet<(int Partition, int NVal)> _unverified = [];
     private SyncExchange? _exchange;
     private Instant _timeoutAt;
 
     /// <summary>The number of trees that must be compared before the send queue is known to be complete.</summary>
-    public int TreesLeft => _behind.Count;
+    public int TreesLeft => _unverified.Count;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => _exchange is not null ? _timeoutAt : _byDueTime.Count > 0 ? _byDueTime.Min.Due : Instant.Never;
@@ -43,14 +45,14 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     /// <summary>Sets the trees to compare. Those that are new are compared at once.</summary>
     public void Assign(SortedSet<(int Partition, int NVal)> trees, Instant now)
     {
-        foreach (var pair in _due.Keys.Where(pair => !trees.Contains(pair)).ToList()) Unassign(pair);
-        foreach (var pair in trees.Where(pair => !_due.ContainsKey(pair))) Expedite(pair, now);
+        foreach (var tree in _due.Keys.Where(tree => !trees.Contains(tree)).ToList()) Unassign(tree);
+        foreach (var tree in trees.Where(tree => !_due.ContainsKey(tree))) Expedite(tree, now);
     }
 
     /// <summary>Schedules all trees for immediate comparison.</summary>
     public void ExpediteAll(Instant now)
     {
-        foreach (var pair in _due.Keys.ToList()) Expedite(pair, now);
+        foreach (var tree in _due.Keys.ToList()) Expedite(tree, now);
     }
 
     /// <summary>Schedules a partition for comparison, after the sender's full queue rejected one of its keys.</summary>
@@ -114,30 +116,30 @@ internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender s
     {
         _exchange = null;
         if (end == SyncEnd.Failed) peers.MarkUnresponsive(compared.Peer, now);
-        var pair = (compared.Partition.Index, compared.NVal - ReplicaTrees.LinkedOffset);
+        var tree = (compared.Partition.Index, compared.NVal - ReplicaTrees.LinkedOffset);
         // The tree has been reassigned to another node, or rescheduled in the meantime.
-        if (!_due.TryGetValue(pair, out var due) || due != Instant.Never) return;
-        Schedule(pair, end != SyncEnd.Done ? now + LinkPeers.RetryDelay : every > TimeSpan.Zero ? now + every : Instant.Never);
-        if (end == SyncEnd.Done) _behind.Remove(pair);
+        if (!_due.TryGetValue(tree, out var due) || due != Instant.Never) return;
+        Schedule(tree, end != SyncEnd.Done ? now + LinkPeers.RetryDelay : interval > TimeSpan.Zero ? now + interval : Instant.Never);
+        if (end == SyncEnd.Done) _unverified.Remove(tree);
     }
 
-    private void Expedite((int Partition, int NVal) pair, Instant due)
+    private void Expedite((int Partition, int NVal) tree, Instant due)
     {
-        Schedule(pair, Instant.Min(due, _due.GetValueOrDefault(pair, Instant.Never)));
-        _behind.Add(pair);
+        Schedule(tree, Instant.Min(due, _due.GetValueOrDefault(tree, Instant.Never)));
+        _unverified.Add(tree);
     }
 
-    private void Schedule((int Partition, int NVal) pair, Instant due)
+    private void Schedule((int Partition, int NVal) tree, Instant due)
     {
-        if (_due.TryGetValue(pair, out var before)) _byDueTime.Remove((before, pair.Partition, pair.NVal));
-        _due[pair] = due;
-        _byDueTime.Add((due, pair.Partition, pair.NVal));
+        if (_due.TryGetValue(tree, out var before)) _byDueTime.Remove((before, tree.Partition, tree.NVal));
+        _due[tree] = due;
+        _byDueTime.Add((due, tree.Partition, tree.NVal));
     }
 
-    private void Unassign((int Partition, int NVal) pair)
+    private void Unassign((int Partition, int NVal) tree)
     {
-        _byDueTime.Remove((_due[pair], pair.Partition, pair.NVal));
-        _due.Remove(pair);
-        _behind.Remove(pair);
+        _byDueTime.Remove((_due[tree], tree.Partition, tree.NVal));
+        _due.Remove(tree);
+        _unverified.Remove(tree);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class LinkPeers
     public static readonly TimeSpan SuspicionTime = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinFailoverTimeout = TimeSpan.FromMilliseconds(250);
-    private readonly SortedDictionary<NodeId, Instant> _silent = [];
+    private readonly SortedDictionary<NodeId, Instant> _unresponsiveUntil = [];
     private TimeSpan? _roundTrip;
 
     /// <summary>The remote cluster's latest status, or null if no node has reported it recently.</summary>
@@ -25,7 +25,7 @@ internal sealed class LinkPeers
     /// <summary>Records a response and its round-trip time.</summary>
     public void OnResponse(NodeId node, TimeSpan roundTrip)
     {
-        _silent.Remove(node);
+        _unresponsiveUntil.Remove(node);
         if (roundTrip < TimeSpan.Zero) return;
         // The estimate falls at once but rises gradually, so that one late response does not delay a failover.
         var limit = (_roundTrip * 1.25) + TimeSpan.FromMilliseconds(10);
@@ -33,14 +33,14 @@ internal sealed class LinkPeers
     }
 
     /// <summary>Records that a node failed a request or did not respond.</summary>
-    public void MarkUnresponsive(NodeId node, Instant now) => _silent[node] = now + SuspicionTime;
+    public void MarkUnresponsive(NodeId node, Instant now) => _unresponsiveUntil[node] = now + SuspicionTime;
 
     /// <summary>Returns whether a node has recently failed a request or not responded.</summary>
-    public bool IsUnresponsive(NodeId node, Instant now) => _silent.GetValueOrDefault(node) > now;
+    public bool IsUnresponsive(NodeId node, Instant now) => _unresponsiveUntil.GetValueOrDefault(node) > now;
 
     /// <summary>Returns whether the remote cluster reports a node as unreachable or no longer a member.</summary>
     public bool IsUnreachable(NodeId node) =>
-        Remote is { } abroad && (abroad.Unreachable.Contains(node) || !abroad.Ring.Nodes.Contains(node));
+        Remote is { } remote && (remote.Unreachable.Contains(node) || !remote.Ring.Nodes.Contains(node));
 
     /// <summary>Returns a random responsive node, or null if none is known.</summary>
     public NodeId? Any(Prng random, Instant now)

@@ -28,12 +28,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     private readonly Queue<PendingKey> _queued = new();
     private readonly Dictionary<RequestId, Query> _queries = [];
     private readonly Queue<(PendingKey Key, NodeId Owner, Record Remote)> _ready = new();
-    private readonly Dictionary<RequestId, Sent> _sent = [];
+    private readonly Dictionary<RequestId, MergeInFlight> _merges = [];
     private readonly PriorityQueue<PendingKey, Instant> _delayed = new();
 
     // Buckets whose keys were skipped because their properties differed between the clusters.
     private readonly SortedSet<string> _skippedBuckets = new(StringComparer.Ordinal);
     private long _bytesInFlight;
+
+    // The bytes that the rate limit allows as of _creditAt. A large record makes this negative.
     private double _credit;
     private Instant _creditAt;
     private Instant _nextTimeout = Instant.Never;
@@ -53,9 +55,9 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>The time of the oldest unreplicated change, or <see cref="Instant.Never"/> if there is none.</summary>
     public Instant OldestChange => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
-    /// <summary>A sentence fragment about a key that was rejected or keeps failing, or "" if there is none.</summary>
-    public string Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
-        ? $"a key of the bucket {TypedBucket.Show(failed.Target.Key.Bucket)}: {failed.Failure}" : "";
+    /// <summary>A sentence fragment about a key that was rejected or keeps failing, or null if there is none.</summary>
+    public string? Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
+        ? $"a key of the bucket {TypedBucket.Show(failed.Target.Key.Bucket)}: {failed.Failure}" : null;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => Instant.Min(
@@ -87,7 +89,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     }
 
     /// <summary>Returns true, once, when a skipped bucket has become compatible and must be compared again.</summary>
-    public bool TakeCompatibleBuckets(ClusterView view) => _skippedBuckets.RemoveWhere(bucket => peers.Remote!.IsCompatible(view, bucket)) > 0;
+    public bool TakeCompatibleBuckets(ClusterView view) =>
+        _skippedBuckets.RemoveWhere(bucket => peers.Remote!.IsCompatible(view, bucket)) > 0;
 
     /// <summary>Handles a remote owner's version metadata, which may cover only some of the queried keys.</summary>
     public void OnVersionMetadata(OutlineGetReply reply, Instant now)
@@ -96,7 +99,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         if (reply.Failed) peers.MarkUnresponsive(query.Owner, now);
         for (var i = 0; i < query.Keys.Count; i++)
         {
-            if (reply.Failed) Failed(query.Keys[i], $"{query.Owner} cannot read its store.", isRejected: false, now);
+            if (reply.Failed) OnFailed(query.Keys[i], $"{query.Owner} cannot read its store.", isRejected: false, now);
             else if (i < reply.Metadata.Length) _ready.Enqueue((query.Keys[i], query.Owner, reply.Metadata[i]));
             else Queue(query.Keys[i]);
         }
@@ -105,17 +108,17 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>Handles the outcome of a remote merge.</summary>
     public void OnMerged(ForwardReply reply, Instant now)
     {
-        if (!_sent.Remove(reply.Id, out var sent)) return;
+        if (!_merges.Remove(reply.Id, out var sent)) return;
         _bytesInFlight -= sent.Bytes;
-        if (reply.Outcome.IsSuccess) Done(sent.Key);
-        else Failed(sent.Key, reply.Outcome.Sentence, reply.Outcome is TooLarge or BadRequest, now);
+        if (reply.Outcome.IsSuccess) OnReplicated(sent.Key);
+        else OnFailed(sent.Key, reply.Outcome.Message, reply.Outcome is TooLarge or BadRequest, now);
     }
 
     /// <summary>Requeues the keys of requests that timed out or whose destination is unreachable.</summary>
     public void RetryTimedOut(Instant now)
     {
         var queries = _queries.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsUnreachable(pair.Value.Owner)).ToList();
-        var records = _sent.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsUnreachable(pair.Value.Owner)).ToList();
+        var records = _merges.Where(pair => now >= TimeoutOf(pair.Value) || peers.IsUnreachable(pair.Value.Owner)).ToList();
         foreach (var (id, query) in queries)
         {
             _queries.Remove(id);
@@ -125,13 +128,13 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
 
         foreach (var (id, sent) in records)
         {
-            _sent.Remove(id);
+            _merges.Remove(id);
             _bytesInFlight -= sent.Bytes;
             peers.MarkUnresponsive(sent.Owner, now);
             Queue(sent.Key);
         }
 
-        var timeouts = _queries.Values.Select(TimeoutOf).Concat(_sent.Values.Select(TimeoutOf));
+        var timeouts = _queries.Values.Select(TimeoutOf).Concat(_merges.Values.Select(TimeoutOf));
         _nextTimeout = timeouts.DefaultIfEmpty(Instant.Never).Min();
     }
 
@@ -146,14 +149,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         Refill(now);
-        while (_sent.Count < MaxRecordsInFlight && _bytesInFlight < NodeSettings.BackgroundBytes && HasCredit && _ready.TryDequeue(out var next))
+        while (_merges.Count < MaxRecordsInFlight && _bytesInFlight < NodeSettings.BackgroundBytes && HasCredit && _ready.TryDequeue(out var next))
             ReadAndSend(next.Key, next.Owner, next.Remote, view, now, effects);
         while (_queued.Count > 0 && _queries.Count < MaxQueriesInFlight && _ready.Count < MaxKeysPerQuery) SendQueries(view, now, effects);
     }
 
     private Instant TimeoutOf(Query query) => TimeoutOf(query.At, query.CanFailOver);
 
-    private Instant TimeoutOf(Sent sent) => TimeoutOf(sent.At, sent.CanFailOver);
+    private Instant TimeoutOf(MergeInFlight sent) => TimeoutOf(sent.At, sent.CanFailOver);
 
     // A request goes to an unresponsive owner only if no other is left. It then gets the full timeout, so that a slow
     // connection still makes progress.
@@ -177,14 +180,14 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     }
 
     // Every retry resends the record, so the delay grows.
-    private void Failed(PendingKey key, string error, bool isRejected, Instant now)
+    private void OnFailed(PendingKey key, string error, bool isRejected, Instant now)
     {
         (key.Failure, key.IsRejected) = (error, isRejected);
         var pause = LinkPeers.RetryDelay * Math.Min(++key.Failures, MaxBackoffFactor);
         Delay(key, now + (isRejected && key.ChangedAt == Instant.Never ? RetryAfterRejection : pause));
     }
 
-    private void Done(PendingKey key)
+    private void OnReplicated(PendingKey key)
     {
         if (key.ChangedAt == Instant.Never)
         {
@@ -231,7 +234,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         if (DropIfNotReplicable(key, view)) return;
         key.ChangedAt = Instant.Never;
         var read = Read(key.Target, key.IsUnconditional ? Record.Empty : remote, out var isUpToDate);
-        if (isUpToDate) Done(key);
+        if (isUpToDate) OnReplicated(key);
         else if (read.Stored is not { Record: var record }) Delay(key, now + LinkPeers.RetryDelay);
         // A version that is not durable could be lost, and its dot issued again.
         else if (read.Queued) Delay(key, now + DurabilityPollDelay);
@@ -273,8 +276,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         var id = nextId();
-        var sent = new Sent(key, to, record.EstimatedSize, now, CanFailOver: !peers.IsUnresponsive(to, now));
-        _sent.Add(id, sent);
+        var sent = new MergeInFlight(key, to, record.EstimatedSize, now, CanFailOver: !peers.IsUnresponsive(to, now));
+        _merges.Add(id, sent);
         _bytesInFlight += sent.Bytes;
         _nextTimeout = Instant.Min(_nextTimeout, TimeoutOf(sent));
         _credit -= sent.Bytes;
@@ -291,7 +294,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
 
     private readonly record struct Query(NodeId Owner, List<PendingKey> Keys, Instant At, bool CanFailOver);
 
-    private readonly record struct Sent(PendingKey Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
+    private readonly record struct MergeInFlight(PendingKey Key, NodeId Owner, long Bytes, Instant At, bool CanFailOver);
 
     private sealed class PendingKey(PartitionedKey key)
     {
@@ -307,7 +310,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         public int Failures { get; set; }
 
         /// <summary>The error of the last failed attempt.</summary>
-        public string Failure { get; set; } = "";
+        public string? Failure { get; set; }
 
         /// <summary>Whether the failure will recur until the record or the remote settings change.</summary>
         public bool IsRejected { get; set; }

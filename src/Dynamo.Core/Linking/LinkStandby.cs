@@ -116,6 +116,7 @@ internal sealed class LinkStandby(
 
     private readonly record struct Probe(RequestId Id, Instant SentAt, VersionVector Expected);
 
+    /// <summary>The standby keys and the probe state for one sender.</summary>
     private sealed class Watch
     {
         /// <summary>The keys held for one sender, oldest first.</summary>

@@ -49,7 +49,7 @@ internal sealed class LinkWorker
     {
         Problem = _peers.Remote is not { } remote ? $"No node of {_link.Name} is responding."
             : remote.Problem.Length > 0 ? remote.Problem
-            : _sender.Failure is { Length: > 0 } failure ? $"{_link.Name} does not accept {failure}"
+            : _sender.Failure is { } failure ? $"{_link.Name} does not accept {failure}"
             : "",
         Keys = _sender.Count,
         Pairs = _comparisons.TreesLeft,

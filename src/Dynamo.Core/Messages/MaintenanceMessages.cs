@@ -145,10 +145,10 @@ public sealed record ReapAsk(RequestId Id, ReapStage Stage, PartitionId Partitio
     /// <summary>Returns a response, with no run id, that vetoes the keys matching <paramref name="isBusy"/>.</summary>
     public ReapReply Refuse(Func<Key, bool> isBusy)
     {
-        var no = ImmutableArray.CreateBuilder<int>();
+        var vetoed = ImmutableArray.CreateBuilder<int>();
         for (var i = 0; i < Items.Length; i++)
-            if (isBusy(Items[i].Key)) no.Add(i);
-        return new ReapReply(Id, 0, 0, no.DrainToImmutable());
+            if (isBusy(Items[i].Key)) vetoed.Add(i);
+        return new ReapReply(Id, 0, 0, vetoed.DrainToImmutable());
     }
 }
 

@@ -16,11 +16,11 @@ internal sealed class Outbox(int maxEntries)
     /// <summary>Whether the batch should be flushed now.</summary>
     public bool IsFull => Entries.Length >= FullBytes || Count == maxEntries;
 
-    /// <summary>Records that an entry was written at offset <paramref name="at"/>.</summary>
-    public void Add(int at)
+    /// <summary>Records that an entry was written at offset <paramref name="offset"/>.</summary>
+    public void Add(int offset)
     {
         Count++;
-        _lastOffset = at;
+        _lastOffset = offset;
     }
 
     /// <summary>Sends and clears the batch, and returns the number of leading entries that were sent.</summary>

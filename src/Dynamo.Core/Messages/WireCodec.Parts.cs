@@ -270,8 +270,7 @@ public static partial class WireCodec
         own = (flags & 8) != 0 ? (PropertyOverrides)from.Count((int)PropertyOverrides.All) : PropertyOverrides.All;
         if ((flags & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };
         if ((flags & 32) != 0) properties = WithSymbolicOnes(properties, from.Byte());
-        var error = properties.Check();
-        if (error.Length > 0) from.Fail(error);
+        if (properties.Validate() is { } error) from.Fail(error.Message);
         return properties;
     }
 }

@@ -47,7 +47,7 @@ public sealed class ClusterView
         NodeId self, Ring ring, Func<NodeId, bool> isReachable, PropertyTable buckets, ClusterView primary)
         : this(self, ring, isReachable, buckets, rings: null) => _primary = primary;
 
-    private ClusterView(ClusterView from, IReadOnlyCollection<NodeId> silent)
+    private ClusterView(ClusterView from, IReadOnlyCollection<NodeId> unreachable)
     {
         Self = from.Self;
         Ring = from.Ring;
@@ -56,11 +56,11 @@ public sealed class ClusterView
         (HearsNobody, IsCutOff) = (from.HearsNobody, from.IsCutOff);
         SelfIndex = from.SelfIndex;
         Rings = from.Rings;
-        Other = from.Other?.Without(silent);
+        Other = from.Other?.Without(unreachable);
         Ways = from.Ways;
         RemoteCluster = from.RemoteCluster;
         _reachable = [.. from._reachable];
-        foreach (var node in silent)
+        foreach (var node in unreachable)
             if (Ring.IndexOf(node) is >= 0 and var index && index != SelfIndex) _reachable[index] = false;
     }
 

@@ -158,17 +158,17 @@ internal sealed class ClusterViewManager : INodeMachine
         return request;
     }
 
-    /// <inheritdoc cref="DynamoNode.Stage"/>
-    public string Stage(MembershipChange change, bool force) => Membership.Stage(change, View, force);
+    /// <inheritdoc cref="Core.Membership.StageChange"/>
+    public DynamoError? Stage(MembershipChange change, bool force) => Membership.StageChange(change, View, force);
 
     /// <inheritdoc cref="DynamoNode.Plan"/>
     public MembershipPlan Plan() => Membership.Plan(View);
 
-    /// <inheritdoc cref="DynamoNode.Commit"/>
-    public string Commit(MembershipPlan plan, Effects effects)
+    /// <inheritdoc cref="Core.Membership.CommitPlan"/>
+    public DynamoError? Commit(MembershipPlan plan, Effects effects)
     {
-        if (View?.Rings is { Absence: { Length: > 0 } reason }) return reason;
-        var error = Membership.Commit(plan, effects);
+        if (View?.Rings is { NotServingError: { } notServing }) return notServing;
+        var error = Membership.CommitPlan(plan, effects);
         Publish(effects);
         return error;
     }
@@ -178,7 +178,7 @@ internal sealed class ClusterViewManager : INodeMachine
         var (rings, waiting) = (Rings, new List<RequestId>());
         foreach (var (request, bucket, properties) in _pendingChanges)
         {
-            if (_gossip.TryChange(bucket, properties, rings) is { Length: > 0 } error) Respond(request, error, effects);
+            if (_gossip.QueueChange(bucket, properties, rings) is { } error) Respond(request, error.Message, effects);
             else waiting.Add(request);
         }
 
@@ -186,8 +186,8 @@ internal sealed class ClusterViewManager : INodeMachine
         if (waiting.Count > 0) _awaitingWrite.Add(_gossip.BroadcastChanges(now, effects), waiting);
     }
 
-    private static void Respond(RequestId request, string error, Effects effects) =>
-        effects.Reply(request, error.Length == 0 ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
+    private static void Respond(RequestId request, string? error, Effects effects) => effects.Reply(
+        request, string.IsNullOrEmpty(error) ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
 
     // Passes the current participants on to the failure detector, the gossip and the clock monitor.
     private void UpdatePeers()

@@ -10,19 +10,19 @@ namespace Dynamo.Core;
 public sealed class DynamoNode
 {
     private readonly NodeMachines _machines;
-    private readonly ClusterViewManager _cluster;
-    private readonly Coordinator _requests;
-    private readonly SyncWorker _worker;
-    private readonly FenceGate _fences;
+    private readonly ClusterViewManager _viewManager;
+    private readonly Coordinator _requestCoordinator;
+    private readonly SyncWorker _syncWorker;
+    private readonly FenceGate _fenceGate;
     private readonly MailboxRouter _router;
     private readonly Mailbox _gate, _ring, _coordinator, _sync, _rehoming, _reaper, _lister;
     private readonly SortedDictionary<int, Mailbox> _replicas = [];
     private readonly SortedDictionary<NodeId, Mailbox> _hintMailboxes = [];
     private readonly List<MailboxInput> _queued = [];
-    private readonly List<Mailbox> _all = [];
-    private readonly SortedSet<(Instant At, int Mailbox)> _due = [];
-    private readonly Dictionary<WriteId, (Mailbox Of, WriteId Id)> _writes = [];
-    private readonly Effects _scratch = new();
+    private readonly List<Mailbox> _mailboxes = [];
+    private readonly SortedSet<(Instant At, int MailboxNumber)> _deadlines = [];
+    private readonly Dictionary<WriteId, (Mailbox Issuer, WriteId Id)> _writes = [];
+    private readonly Effects _stepEffects = new();
     private ulong _nextWrite;
     private bool _hasChangedStore;
 
@@ -42,13 +42,13 @@ public sealed class DynamoNode
         Founding = founding;
         _machines = new NodeMachines(self, founding, store, settings, new Prng(entropy).Next)
         {
-            View = () => _cluster!.View, BackgroundShare = () => BackgroundShare,
+            View = () => _viewManager!.View, BackgroundShare = () => BackgroundShare,
         };
         _router = new MailboxRouter(this);
-        _gate = Add(_fences = _machines.CreateFenceGate());
-        _ring = Add(_cluster = _machines.CreateViewManager());
-        _coordinator = Add(_requests = _machines.CreateCoordinator(contexts));
-        _sync = Add(_worker = _machines.CreateSyncWorker(backup, () => contexts));
+        _gate = Add(_fenceGate = _machines.CreateFenceGate());
+        _ring = Add(_viewManager = _machines.CreateViewManager());
+        _coordinator = Add(_requestCoordinator = _machines.CreateCoordinator(contexts));
+        _sync = Add(_syncWorker = _machines.CreateSyncWorker(backup, () => contexts));
         _rehoming = Add(_machines.CreateHintRehoming());
         _reaper = Add(_machines.CreateReaper());
         _lister = Add(_machines.CreatePageReader());
@@ -64,43 +64,43 @@ public sealed class DynamoNode
     public Ring Ring => Membership.State.Ring;
 
     /// <summary>The cluster as this node sees it; null before <see cref="Start"/>.</summary>
-    public ClusterView? View => _cluster.View;
+    public ClusterView? View => _viewManager.View;
 
     /// <summary>The membership as this node knows it.</summary>
-    public Membership Membership => _cluster.Membership;
+    public Membership Membership => _viewManager.Membership;
 
     /// <summary>The membership changes staged on this node and not yet committed.</summary>
     public StagedChanges Staged => Membership.Staged;
 
     /// <summary>The number of requests that this node is coordinating.</summary>
-    public int RequestsInFlight => _requests.InFlight;
+    public int RequestsInFlight => _requestCoordinator.InFlight;
 
     /// <summary>The concurrency limit, for hosts that queue requests before they reach the node.</summary>
-    public AdmissionControl Admission => _requests.Admission;
+    public AdmissionControl Admission => _requestCoordinator.Admission;
 
     /// <inheritdoc cref="Coordinator.DoorLimit"/>
-    public int DoorLimit => _requests.DoorLimit;
+    public int DoorLimit => _requestCoordinator.DoorLimit;
 
     /// <summary>The fraction of its full rate at which background work may run under the current load.</summary>
-    public double BackgroundShare => _requests.Background.Share;
+    public double BackgroundShare => _requestCoordinator.Background.Share;
 
     /// <summary>The fence that records sent to this node must carry.</summary>
-    public Fence Fence => _fences.Mine;
+    public Fence Fence => _fenceGate.Mine;
 
     /// <summary>The progress of restoring from a backup, or null if there is no backup.</summary>
-    public RestoreProgress? Restore => _worker.Restore;
+    public RestoreProgress? Restore => _syncWorker.Restore;
 
     /// <summary>The progress of anti-entropy on this node.</summary>
-    public SyncProgress SyncProgress => _worker.Progress;
+    public SyncProgress SyncProgress => _syncWorker.Progress;
 
     /// <summary>The number of partition transfers that this node has yet to complete.</summary>
-    public int TransfersLeft => _worker.TransfersLeft;
+    public int TransfersLeft => _syncWorker.TransfersLeft;
 
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline => _queued.Count > 0 ? default : NextDue;
 
     /// <summary>The earliest deadline of any state machine.</summary>
-    internal Instant NextDue => _due.Count > 0 ? _due.Min.At : Instant.Never;
+    internal Instant NextDue => _deadlines.Count > 0 ? _deadlines.Min.At : Instant.Never;
 
     /// <summary>The inputs queued for the next call, oldest first.</summary>
     internal IReadOnlyList<MailboxInput> QueuedInputs => _queued;
@@ -123,17 +123,17 @@ public sealed class DynamoNode
     public RequestId Request(ClientRequest request, Instant now, Effects effects, Arrival? arrival = null)
     {
         RequestId id = default;
-        Invoke(_coordinator, (_, at, e) => id = _requests.Request(request, at, e, arrival), now, effects);
+        Invoke(_coordinator, (_, at, e) => id = _requestCoordinator.Request(request, at, e, arrival), now, effects);
         return id;
     }
 
     /// <inheritdoc cref="Coordinator.ReadOn"/>
     public void ReadOn(RequestId listing, Instant now, Effects effects) =>
-        Invoke(_coordinator, (_, at, e) => _requests.ReadOn(listing, at, e), now, effects);
+        Invoke(_coordinator, (_, at, e) => _requestCoordinator.ReadOn(listing, at, e), now, effects);
 
     /// <inheritdoc cref="Coordinator.Leave"/>
     public void Leave(RequestId listing, Instant now, Effects effects) =>
-        Invoke(_coordinator, (_, at, e) => _requests.Leave(listing, at, e), now, effects);
+        Invoke(_coordinator, (_, at, e) => _requestCoordinator.Leave(listing, at, e), now, effects);
 
     /// <summary>Sets a bucket's properties (null resets them), and returns the id of the response.</summary>
     public RequestId SetProperties(string bucket, BucketProperties? properties, Instant now, Effects effects)
@@ -141,7 +141,7 @@ public sealed class DynamoNode
         RequestId id = default;
         Invoke(_ring, (ring, at, e) =>
         {
-            id = _cluster.Set(bucket, properties);
+            id = _viewManager.Set(bucket, properties);
             ring.OnTime(at, e);
         }, now, effects);
         return id;
@@ -150,23 +150,23 @@ public sealed class DynamoNode
     /// <summary>Stages a membership change; returns an error message, or "" on success.</summary>
     /// <param name="change">The change.</param>
     /// <param name="force">Whether to declare a removed or replaced node dead even if it is reachable.</param>
-    public string Stage(MembershipChange change, bool force) => _cluster.Stage(change, force);
+    public string Stage(MembershipChange change, bool force) => _viewManager.Stage(change, force)?.Message ?? "";
 
     /// <summary>Computes the effect of committing the staged changes.</summary>
-    public MembershipPlan Plan() => _cluster.Plan();
+    public MembershipPlan Plan() => _viewManager.Plan();
 
     /// <summary>Commits a plan; returns an error message, or "" if the commit was made.</summary>
     public string Commit(MembershipPlan plan, Instant now, Effects effects)
     {
         var error = $"The store of {Self} could not be read.";
-        Invoke(_ring, (_, _, e) => error = _cluster.Commit(plan, e), now, effects);
+        Invoke(_ring, (_, _, e) => error = _viewManager.Commit(plan, e)?.Message ?? "", now, effects);
         return error;
     }
 
     /// <summary>Starts anti-entropy with all other owners; returns the number of replica pairs to compare.</summary>
     public int Repair(Instant now)
     {
-        var pairs = _worker.Repair(now);
+        var pairs = _syncWorker.Repair(now);
         UpdateDeadline(_sync);
         return pairs;
     }
@@ -175,60 +175,51 @@ public sealed class DynamoNode
     internal LinkBarrierStatus LinkBarrier(bool start, Instant now, Effects effects)
     {
         LinkBarrierStatus status = null!;
-        Invoke(_sync, (_, at, e) => status = _worker.LinkBarrier(start, at, e), now, effects);
+        Invoke(_sync, (_, at, e) => status = _syncWorker.LinkBarrier(start, at, e), now, effects);
         return status;
     }
 
     /// <summary>Handles a message from a node. Non-participants may only query the membership.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        var isPeer = from == Self || _cluster.Peers.Contains(from);
+        var isPeer = from == Self || _viewManager.Peers.Contains(from);
         if (!FenceGate.IsSenderAllowed(message, isPeer, isContact: true)) return;
         // Bypass the mailbox: the failure detector would mistake a queued message for silence.
-        if (isPeer && from != Self && !_cluster.HasHeard(from))
-            Step(_ring, (_, _, e) => _cluster.OnHeard(from, e), now, effects);
-        Enqueue(_gate, (_, _, e) =>
-        {
-            if (_fences.Admits(from, message, e)) _machines.Deliver(from, message, _router);
-        });
-        Run(now, effects);
+        if (isPeer && from != Self && !_viewManager.HasHeard(from))
+            Step(_ring, (_, _, e) => _viewManager.OnHeard(from, e), now, effects);
+        Receive(from, message, now, effects);
     }
 
     /// <inheritdoc cref="ClusterViewManager.OnVerdict"/>
     internal void OnVerdict(NodeId node, PeerVerdict verdict, Instant now, Effects effects) =>
-        Invoke(_ring, (_, _, e) => _cluster.OnVerdict(node, verdict, e), now, effects);
+        Invoke(_ring, (_, _, e) => _viewManager.OnVerdict(node, verdict, e), now, effects);
 
     /// <summary>Handles a message from a node of the linked cluster.</summary>
     /// <inheritdoc cref="NodeMachines.Admit"/>
     internal void OnMessage(ulong link, NodeId from, Message message, Instant now, Effects effects)
     {
-        if (_machines.Admit(link, from, message) is not { IsNone: false } sender) return;
-        Enqueue(_gate, (_, _, e) =>
-        {
-            if (_fences.Admits(sender, message, e)) _machines.Deliver(sender, message, _router);
-        });
-        Run(now, effects);
+        if (_machines.Admit(link, from, message) is { IsNone: false } sender) Receive(sender, message, now, effects);
     }
 
     /// <summary>This node's replication progress towards the linked cluster, or null if there is no link.</summary>
-    public LinkProgress? Link => _worker.Link;
+    public LinkProgress? Link => _syncWorker.Link;
 
     /// <summary>Reports that a write is durable, or has failed with nothing applied.</summary>
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         if (!_writes.Remove(id, out var write)) return;
-        Enqueue(write.Of, (machine, at, e) => machine.OnWritten(write.Id, result, at, e));
+        Enqueue(write.Issuer, (machine, at, e) => machine.OnWritten(write.Id, result, at, e));
         Run(now, effects);
     }
 
     /// <summary>Advances the time, and runs the state machines whose deadlines have passed.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        while (_due.Count > 0 && _due.Min is var (at, mailbox) && at <= now)
+        while (_deadlines.Count > 0 && _deadlines.Min is var (at, mailbox) && at <= now)
         {
-            _due.Remove((at, mailbox));
-            _all[mailbox].Due = Instant.Never;
-            Enqueue(_all[mailbox], static (machine, at, e) => machine.OnTime(at, e));
+            _deadlines.Remove((at, mailbox));
+            _mailboxes[mailbox].Due = Instant.Never;
+            Enqueue(_mailboxes[mailbox], static (machine, at, e) => machine.OnTime(at, e));
         }
 
         Run(now, effects);
@@ -241,22 +232,31 @@ public sealed class DynamoNode
     /// </remarks>
     public void Stop(Instant now, Effects effects)
     {
-        Step(_coordinator, (_, at, e) => _requests.Stop(at, e), now, effects);
+        Step(_coordinator, (_, at, e) => _requestCoordinator.Stop(at, e), now, effects);
         List<StoreChange> seals =
             [.. _replicas.Values.Select(static replica => ((Replica)replica.Machine).Seal()).OfType<StoreChange>()];
         if (seals.Count > 0) effects.Write(new WriteId(++_nextWrite), seals);
     }
 
     /// <summary>Returns one line of description for each request in flight.</summary>
-    public IEnumerable<string> Describe() => _requests.Describe();
+    public IEnumerable<string> Describe() => _requestCoordinator.Describe();
 
     /// <summary>Throws if an invariant of the coordinator is violated.</summary>
-    public void CheckInvariants() => _requests.CheckInvariants();
+    public void CheckInvariants() => _requestCoordinator.CheckInvariants();
+
+    private void Receive(NodeId from, Message message, Instant now, Effects effects)
+    {
+        Enqueue(_gate, (_, _, e) =>
+        {
+            if (_fenceGate.Admits(from, message, e)) _machines.Deliver(from, message, _router);
+        });
+        Run(now, effects);
+    }
 
     private Mailbox Add(INodeMachine machine)
     {
-        var mailbox = new Mailbox(machine, _all.Count);
-        _all.Add(mailbox);
+        var mailbox = new Mailbox(machine, _mailboxes.Count);
+        _mailboxes.Add(mailbox);
         return mailbox;
     }
 
@@ -324,16 +324,16 @@ public sealed class DynamoNode
 
     private void Step(Mailbox mailbox, Input input, Instant now, Effects effects)
     {
-        _scratch.Clear();
+        _stepEffects.Clear();
         try
         {
-            input(mailbox.Machine, now, _scratch);
+            input(mailbox.Machine, now, _stepEffects);
         }
         catch (StoreFailedException error)
         {
             // Drop the step's effects. The protocol tolerates this as it does a lost message.
-            _scratch.Clear();
-            _scratch.Observe(new Observation.StoreFailed(error.Message));
+            _stepEffects.Clear();
+            _stepEffects.Observe(new Observation.StoreFailed(error.Message));
         }
 
         ApplyEffects(mailbox, effects);
@@ -344,7 +344,7 @@ public sealed class DynamoNode
     private void ApplyEffects(Mailbox mailbox, Effects effects)
     {
         List<Effect.Send>? outgoing = null;
-        foreach (var effect in _scratch.List)
+        foreach (var effect in _stepEffects.List)
         {
             switch (effect)
             {
@@ -352,7 +352,7 @@ public sealed class DynamoNode
                     _machines.Deliver(Self, send.Message, _router);
                     break;
                 case Effect.Send send when mailbox == _gate:
-                    effects.Send(send.To, _fences.Stamp(send.To, send.Message));
+                    effects.Send(send.To, _fenceGate.Stamp(send.To, send.Message));
                     break;
                 case Effect.Send send:
                     (outgoing ??= []).Add(send);
@@ -381,8 +381,8 @@ public sealed class DynamoNode
     {
         var deadline = mailbox.Machine.Deadline;
         if (deadline == mailbox.Due) return;
-        if (mailbox.Due != Instant.Never) _due.Remove((mailbox.Due, mailbox.Number));
-        if (deadline != Instant.Never) _due.Add((deadline, mailbox.Number));
+        if (mailbox.Due != Instant.Never) _deadlines.Remove((mailbox.Due, mailbox.Number));
+        if (deadline != Instant.Never) _deadlines.Add((deadline, mailbox.Number));
         mailbox.Due = deadline;
     }
 
@@ -396,22 +396,22 @@ public sealed class DynamoNode
 
         public void Send(MachineKind machine, NodeId from, Message message)
         {
-            var mailbox = machine == MachineKind.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : Of(machine);
+            var mailbox = machine == MachineKind.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : MailboxOf(machine);
             if (mailbox is not null)
                 node.Enqueue(mailbox, (m, now, effects) => m.OnMessage(from, message, now, effects));
         }
 
         public void Send(MachineKind machine, ClusterView view)
         {
-            foreach (var mailbox in machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : (IEnumerable<Mailbox>)[Of(machine)])
+            foreach (var mailbox in machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : (IEnumerable<Mailbox>)[MailboxOf(machine)])
                 node.Enqueue(mailbox, (m, now, effects) => m.OnView(view, now, effects));
         }
 
         public void NotifyHintStored(MachineKind machine, NodeId owner) => node.Enqueue(
-            machine == MachineKind.HintMailbox ? node.HintMailboxOf(owner) : Of(machine), (m, now, effects) =>
+            machine == MachineKind.HintMailbox ? node.HintMailboxOf(owner) : MailboxOf(machine), (m, now, effects) =>
                 m.OnHint(owner, now, effects));
 
-        private Mailbox Of(MachineKind machine) => machine switch
+        private Mailbox MailboxOf(MachineKind machine) => machine switch
         {
             MachineKind.Gate => node._gate,
             MachineKind.Ring => node._ring,
