@@ -22,7 +22,7 @@ public sealed class CommandActorTests() : NodeTestKit(
         {
             var request = Coordinator.ExpectMsg<Submission>();
             Assert.False(Coordinator.HasMessages);
-            request.Answer.Complete(NotFound.Nothing);
+            request.Receiver.Complete(NotFound.Nothing);
             Assert.Equal(tag, ExpectMsg<DynamoReply>().Tag);
         }
 

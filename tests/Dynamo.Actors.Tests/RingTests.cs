@@ -28,11 +28,11 @@ public sealed class RingTests : NodeTestKit
     {
         using var store = new MemoryEngine();
         var (one, other) = (LoopbackCluster.CreateBootstrapConfig("one", 3), LoopbackCluster.CreateBootstrapConfig("other", 3));
-        await NodeIdentity.Take(store, one, new Instant(1000));
-        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => NodeIdentity.Take(store, other, new Instant(2000)));
+        await NodeIdentity.Advance(store, one, new Instant(1000));
+        var fault = await Assert.ThrowsAsync<DynamoStartException>(() => NodeIdentity.Advance(store, other, new Instant(2000)));
         Assert.Contains(one.ClusterId, fault.Message, StringComparison.Ordinal);
         Assert.Contains(other.ClusterId, fault.Message, StringComparison.Ordinal);
-        await NodeIdentity.Take(store, one, new Instant(3000));
+        await NodeIdentity.Advance(store, one, new Instant(3000));
     }
 
     [Fact]
@@ -73,13 +73,13 @@ public sealed class RingTests : NodeTestKit
     {
         using var store = new MemoryEngine();
         var founding = LoopbackCluster.CreateBootstrapConfig("test", 3);
-        var first = await NodeIdentity.Take(store, founding, new Instant(1000));
+        var first = await NodeIdentity.Advance(store, founding, new Instant(1000));
         // The clock has been set back in between.
-        var second = await NodeIdentity.Take(store, founding, new Instant(500));
-        Assert.Equal(first.Identity, second.Identity);
+        var second = await NodeIdentity.Advance(store, founding, new Instant(500));
+        Assert.Equal(first.StoreId, second.StoreId);
         Assert.Equal((1000UL, 1001UL), (first.Incarnation, second.Incarnation));
         using var other = new MemoryEngine();
-        Assert.NotEqual(first.Identity, (await NodeIdentity.Take(other, founding, new Instant(1000))).Identity);
+        Assert.NotEqual(first.StoreId, (await NodeIdentity.Advance(other, founding, new Instant(1000))).Identity);
     }
 
     [Fact]
