@@ -79,7 +79,7 @@ public sealed class RingTests : NodeTestKit
         Assert.Equal(first.StoreId, second.StoreId);
         Assert.Equal((1000UL, 1001UL), (first.Incarnation, second.Incarnation));
         using var other = new MemoryEngine();
-        Assert.NotEqual(first.StoreId, (await NodeIdentity.Advance(other, founding, new Instant(1000))).Identity);
+        Assert.NotEqual(first.StoreId, (await NodeIdentity.Advance(other, founding, new Instant(1000))).StoreId);
     }
 
     [Fact]

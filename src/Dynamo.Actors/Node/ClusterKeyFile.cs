@@ -26,8 +26,10 @@ internal sealed class ClusterKeyFile
     public void Check()
     {
         if (_file?.Check() is not { } error) return;
-        var keys = _file.Current.Length == 1 ? "the key" : $"the first of the {_file.Current.Length} keys";
-        _wiring.LogReload(_file.Path, error, $"This node presents {keys} of {_file.Path} to its peers, and accepts {(_file.Current.Length == 1 ? "no other" : "all of them")}.");
+        var count = _file.Current.Length;
+        var (presented, accepted) = count == 1 ? ("the key", "no other") : ($"the first of the {count} keys", "all of them");
+        _wiring.LogReload(
+            _file.Path, error, $"This node presents {presented} of {_file.Path} to its peers, and accepts {accepted}.");
         if (error.Length > 0) return;
         var changed = new KeysChanged(_wiring.State.Keys = new ClusterKeys(_wiring.Founding, _file.Current));
         _wiring.Actors.Peers.Tell(changed, ActorRefs.NoSender);

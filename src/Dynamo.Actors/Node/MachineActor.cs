@@ -158,7 +158,8 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         {
             for (var i = 0; i < buffers.Effects.List.Count; i++) Apply(buffers.Effects.List[i], buffers.Outgoing);
             buffers.Effects.Clear();
-            while (buffers.Written.TryDequeue(out var written)) machine.OnWritten(written.Id, written.Result, now, buffers.Effects);
+            while (buffers.Written.TryDequeue(out var written))
+                machine.OnWritten(written.Id, written.Result, now, buffers.Effects);
         }
 
         if (buffers.Outgoing.Count == 0) return;

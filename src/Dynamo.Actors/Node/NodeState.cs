@@ -14,7 +14,8 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
     public volatile ClusterView? View;
 
     /// <summary>The nodes' addresses, as known to <see cref="PeerActor"/>.</summary>
-    public volatile ImmutableSortedDictionary<NodeId, PeerUrls> Peers = ImmutableSortedDictionary<NodeId, PeerUrls>.Empty;
+    public volatile ImmutableSortedDictionary<NodeId, PeerUrls> Peers =
+        ImmutableSortedDictionary<NodeId, PeerUrls>.Empty;
 
     /// <summary>The peers whose handshakes <see cref="PeerActor"/> recently rejected.</summary>
     public volatile IReadOnlyList<RefusedNode> RejectedPeers = [];

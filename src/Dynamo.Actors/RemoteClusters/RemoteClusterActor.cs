@@ -188,7 +188,8 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         _writer.Fixed64(_link!.Id);
         WireCodec.WriteFrame(_writer, _wiring.Self, count, messages);
         _wiring.Telemetry.Link.CountFrame(isOfRequest: false);
-        if (_writer.Length <= Chunks.MaxBytes) return channel.TrySend(new RemoteClusterFrame(_writer.ToArray(), IsChunk: false));
+        if (_writer.Length <= Chunks.MaxBytes)
+            return channel.TrySend(new RemoteClusterFrame(_writer.ToArray(), IsChunk: false));
         var frame = _writer.ToArray().AsMemory();
         if (frame.Length > MaxTransferBytes)
         {
@@ -197,7 +198,8 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         }
 
         foreach (var chunk in Chunks.Split(++_lastTransferId, frame[HeaderBytes..], HeaderBytes))
-            if (!channel.TrySend(new RemoteClusterFrame((byte[])[.. frame[..HeaderBytes].Span, .. chunk], IsChunk: true))) return false;
+            if (!channel.TrySend(new RemoteClusterFrame((byte[])[.. frame[..HeaderBytes].Span, .. chunk], IsChunk: true)))
+                return false;
         return true;
     }
 
@@ -286,7 +288,8 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         _connections.Expire(now);
         foreach (var node in _nodes.Values)
         {
-            if (node.Outbound is { IsClosed: false, Endpoint: { } endpoint }) _connections.RequestRing(endpoint, NewRingRequest(), now);
+            if (node.Outbound is { IsClosed: false, Endpoint: { } endpoint })
+                _connections.RequestRing(endpoint, NewRingRequest(), now);
             else if (node.Inbound is not null) Dial(node, now);
         }
 
@@ -298,7 +301,8 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
     {
         _connectionErrors[endpoint.Contact.ToString()] = reason;
         if (_nodes.Values.All(static node => node.Channel is null))
-            _wiring.State.RemoteClusterError = string.Join(' ', _connectionErrors.Select(static error => $"{error.Key}: {error.Value}."));
+            _wiring.State.RemoteClusterError =
+                string.Join(' ', _connectionErrors.Select(static error => $"{error.Key}: {error.Value}."));
     }
 
     private void ClearConnectionErrors()
@@ -318,7 +322,8 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
         public ClientConnection? Inbound { get; set; }
 
         /// <summary>An open connection, preferably the outbound one; null if there is none.</summary>
-        public INodeChannel? Channel => Outbound is { IsClosed: false } ? Outbound : Inbound is { IsClosed: false } ? Inbound : null;
+        public INodeChannel? Channel =>
+            Outbound is { IsClosed: false } ? Outbound : Inbound is { IsClosed: false } ? Inbound : null;
 
         public Outbox Outbox { get; } = new(WireCodec.MaxMessages);
 

@@ -24,7 +24,8 @@ internal sealed class ConfiguredLink(string name, ulong id, string address)
         error = null;
         var changes = ring.Membership.History.Commits.SelectMany(static commit => commit.Changes);
         if (changes.Any(change => change is MembershipChange.Link link && link.With.Id == id)) return true;
-        if (ring.View is not { SelfIndex: >= 0 } view) error = DynamoError.Precondition("This node is not a member yet.");
+        if (ring.View is not { SelfIndex: >= 0 } view)
+            error = DynamoError.Precondition("This node is not a member yet.");
         else if (remote is null) error = new(ErrorCode.Unavailable, $"No node of {name} is responding.");
         else if ((error = Validate(ring, view, remote, remoteLevel)) is not null) _possibleSince = Instant.Never;
         else
@@ -43,7 +44,8 @@ internal sealed class ConfiguredLink(string name, ulong id, string address)
     private DynamoError? Validate(ClusterViewManager ring, ClusterView view, Founding remote, int remoteLevel)
     {
         if (remoteLevel < ClusterLink.Level)
-            return new(ErrorCode.UpgradeRequired, $"Not all nodes of {name} are known to run a version that supports links.");
+            return new(
+                ErrorCode.UpgradeRequired, $"Not all nodes of {name} are known to run a version that supports links.");
         if (LinkCompatibility.CheckPartitions(view.Ring.PartitionCount, name, remote.PartitionCount) is { } mismatch)
             return mismatch;
         // An unreachable member may know that the link was already created and then removed.

@@ -6,7 +6,8 @@ namespace Dynamo.Core;
 /// <param name="sender">Receives the keys that differ.</param>
 /// <param name="interval">The interval between routine comparisons of a partition, or zero for none.</param>
 /// <param name="nextId">Generates request ids.</param>
-internal sealed class LinkComparisons(NodeId self, LinkPeers peers, LinkSender sender, TimeSpan interval, Func<RequestId> nextId)
+internal sealed class LinkComparisons(
+    NodeId self, LinkPeers peers, LinkSender sender, TimeSpan interval, Func<RequestId> nextId)
 {
     // Backpressure: while the sender has this many keys queued, further differences wait in the exchange.
     private const int MaxQueuedKeys = 4096;

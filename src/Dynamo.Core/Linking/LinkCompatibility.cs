@@ -102,7 +102,9 @@ internal static class LinkCompatibility
         key.StartsWith(TypePrefix, StringComparison.Ordinal) ? Scope.Type : Scope.Bucket;
 
     private static string Describe(BucketProperties properties) => !properties.Replicate ? NotReplicated
-        : $"n_val={properties.NVal}, allow_mult={Format(properties.AllowMult)}, last_write_wins={Format(properties.LastWriteWins)}{(properties.DataType is { } type ? $", datatype={type}" : "")}";
+        : $"n_val={properties.NVal}, allow_mult={Format(properties.AllowMult)}, "
+            + $"last_write_wins={Format(properties.LastWriteWins)}"
+            + (properties.DataType is { } type ? $", datatype={type}" : "");
 
     private static string Format(bool flag) => flag ? "true" : "false";
 }

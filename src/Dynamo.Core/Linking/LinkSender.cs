@@ -56,7 +56,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     public Instant OldestChange => _keys.Count == 0 ? Instant.Never : _keys.Values.Min(static key => key.Since);
 
     /// <summary>A sentence fragment about a key that was rejected or keeps failing, or null if there is none.</summary>
-    public string? Failure => _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
+    public string? Failure =>
+        _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
         ? $"a key of the bucket {TypedBucket.Show(failed.Target.Key.Bucket)}: {failed.Failure}" : null;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
@@ -149,7 +150,8 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
         }
 
         Refill(now);
-        while (_merges.Count < MaxRecordsInFlight && _bytesInFlight < NodeSettings.BackgroundBytes && HasCredit && _ready.TryDequeue(out var next))
+        while (_merges.Count < MaxRecordsInFlight && _bytesInFlight < NodeSettings.BackgroundBytes && HasCredit
+            && _ready.TryDequeue(out var next))
             ReadAndSend(next.Key, next.Owner, next.Remote, view, now, effects);
         while (_queued.Count > 0 && _queries.Count < MaxQueriesInFlight && _ready.Count < MaxKeysPerQuery) SendQueries(view, now, effects);
     }

@@ -72,7 +72,8 @@ public static partial class RecordCodec
         foreach (var (name, text) in entries)
             foreach (var written in IndexText.TermsOf(name, text, latin.Contains(name), out var field))
             {
-                if (IndexField.IsOfAll(field) || IndexField.Validate(field) is not null || !IndexField.TryRead(field, written, out var term)) continue;
+                if (IndexField.IsOfAll(field) || IndexField.Validate(field) is not null
+                    || !IndexField.TryRead(field, written, out var term)) continue;
                 found.Add(new IndexedTerm(field, term, expiry));
             }
     }

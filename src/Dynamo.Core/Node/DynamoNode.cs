@@ -403,7 +403,9 @@ public sealed class DynamoNode
 
         public void Send(MachineKind machine, ClusterView view)
         {
-            foreach (var mailbox in machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : (IEnumerable<Mailbox>)[MailboxOf(machine)])
+            IEnumerable<Mailbox> mailboxes =
+                machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : [MailboxOf(machine)];
+            foreach (var mailbox in mailboxes)
                 node.Enqueue(mailbox, (m, now, effects) => m.OnView(view, now, effects));
         }
 

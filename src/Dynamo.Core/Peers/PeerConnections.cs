@@ -38,7 +38,7 @@ internal sealed class PeerConnections(
     /// <inheritdoc cref="HandshakeTracker.RejectedPeers"/>
     public List<RefusedNode> RejectedPeers => _handshakes.RejectedPeers;
 
-    /// <summary>The addresses to pass on in hellos: those not in the configuration that a node reported itself.</summary>
+    /// <summary>The addresses to pass on in hellos: unconfigured ones that their nodes reported.</summary>
     public List<KeyValuePair<NodeId, string>> LearnedAddresses => [.. _peers.Values
         .Where(peer => peer.IsIdentified && addresses.IsUnconfigured(peer.Node))
         .Select(static peer => KeyValuePair.Create(peer.Node, peer.Address))];
@@ -85,7 +85,7 @@ internal sealed class PeerConnections(
         if (hasBecomeQuiet) effects.AddRange(_peers.Values.Select(static peer => new Disconnect(peer.Address)));
     }
 
-    /// <summary>Checks the header of a frame or hello. Returns the sender, or null if the input must be dropped.</summary>
+    /// <summary>Checks the header of a frame or hello. Returns the sender, or null to drop the input.</summary>
     public PeerState? OnHeader(in PeerFrameHeader header, bool isHello, Instant now, List<PeerEffect> effects)
     {
         var peer = Find(header.Node);
