@@ -175,7 +175,7 @@ internal sealed class PeerConnections(
                 if (peer.IsMember) _handshakes.OnConnection(peer.Node, now);
             }
             else if (actual == ownAddress)
-                effects.Add(new LogWrongAddress(peer.Node, dialled, "that is this node's own address"));
+                effects.Add(new LogWrongAddress(peer.Node, dialled, "this node itself is listening there"));
             else if (_peers.Values.FirstOrDefault(p => p.IsIdentified && p.Address == actual) is { } other)
                 effects.Add(new LogWrongAddress(peer.Node, dialled, $"{other.Node} is listening there"));
             else
