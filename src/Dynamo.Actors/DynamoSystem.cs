@@ -153,11 +153,16 @@ public sealed partial class DynamoSystem
 
     /// <summary>Sets a bucket's properties cluster-wide; null resets them.</summary>
     /// <returns>"" once the change is durable on this node, otherwise an error message.</returns>
-    public async Task<string> SetProperties(string bucket, BucketProperties? properties)
+    public async Task<string> SetProperties(string bucket, BucketProperties? properties) =>
+        (await TrySetProperties(bucket, properties).ConfigureAwait(false))?.Message ?? "";
+
+    /// <summary>Like <see cref="SetProperties"/>, but returns a typed error, or null on success.</summary>
+    internal async Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties)
     {
-        var done = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         _wiring.Actors.Ring.Tell(new SetProperties(bucket, properties, done), ActorRefs.NoSender);
-        return await UnlessStopped(done.Task).ConfigureAwait(false) ?? $"{Self} has stopped.";
+        var outcome = await UnlessStopped(done.Task).ConfigureAwait(false) ?? new NotReady($"{Self} has stopped.");
+        return outcome is NotReady rejection ? new DynamoError(rejection.Code, rejection.Reason) : null;
     }
 
     /// <summary>Starts a repair that compares this node's replicas with those of all other owners.</summary>

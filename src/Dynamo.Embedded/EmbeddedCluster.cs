@@ -178,11 +178,11 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     {
         var port = (EmbeddedNodePort)(_members.Values.FirstOrDefault(static m => m.IsUp) ?? _members.Values.First()).Port;
         properties ??= BucketProperties.Standard;
-        var error = (BucketTypes.ValidateNew(type, port.BucketTypes) ?? properties.Validate())?.Message
+        var error = BucketTypes.ValidateNew(type, port.BucketTypes) ?? properties.Validate()
             ?? await port.TrySetProperties(TypedBucket.OfType(type), properties).ConfigureAwait(false)
             ?? await port.TrySetProperties(TypedBucket.ActivationOf(type), BucketProperties.Standard)
                 .ConfigureAwait(false);
-        if (error is not null) throw new ArgumentException(error, nameof(type));
+        if (error is not null) throw new ArgumentException(error.Message, nameof(type));
         while (_members.Values.Any(m => m.IsUp && m.Port.BucketTypes.GetValueOrDefault(type) is not { IsActive: true }))
             await Task.Delay(5, cancel).ConfigureAwait(false);
     }

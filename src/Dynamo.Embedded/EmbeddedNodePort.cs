@@ -70,13 +70,13 @@ internal sealed class EmbeddedNodePort(
     public IEnumerable<string>? ConfiguredBuckets => _node?.View?.Properties.Keys;
 
     public async Task<string> SetProperties(string bucket, BucketProperties? properties) =>
-        await TrySetProperties(bucket, properties).ConfigureAwait(false) ?? "";
+        (await TrySetProperties(bucket, properties).ConfigureAwait(false))?.Message ?? "";
 
-    /// <summary>Sets a bucket's properties. Returns an error message, or null on success.</summary>
-    public async Task<string?> TrySetProperties(string bucket, BucketProperties? properties)
+    /// <summary>Sets a bucket's properties. Returns an error, or null on success.</summary>
+    public async Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties)
     {
         var outcome = await Call((node, response) => node.SetProperties(bucket, properties, response)).ConfigureAwait(false);
-        return outcome.IsSuccess ? null : outcome.Message;
+        return outcome.IsSuccess ? null : new((outcome as NotReady)?.Code ?? ErrorCode.Unavailable, outcome.Message);
     }
 
     public async Task<NodeStatus> Status()

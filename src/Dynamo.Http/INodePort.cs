@@ -43,10 +43,10 @@ public interface INodePort
     /// </summary>
     Task<string> SetProperties(string bucket, BucketProperties? properties);
 
-    /// <summary>Calls <see cref="SetProperties"/> and returns its result as a typed error.</summary>
+    /// <summary>Like <see cref="SetProperties"/>, but returns a typed error. The default has no specific code.</summary>
     internal async Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties) =>
         await SetProperties(bucket, properties).ConfigureAwait(false) is { Length: > 0 } message
-            ? new(PropertyChange.IsFinal(message) ? ErrorCode.ClusterIsLinked : ErrorCode.Unavailable, message)
+            ? new(ErrorCode.Unavailable, message)
             : null;
 
     /// <summary>Returns the node's current status.</summary>

@@ -25,6 +25,8 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
     public IEnumerable<string>? ConfiguredBuckets => _node.View.Properties.Keys;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
+    Task<DynamoError?> INodePort.TrySetProperties(string bucket, BucketProperties? set) =>
+        _node.TrySetProperties(bucket, set);
     public LinkStanding? Link => _node.Link;
     public Task<LinkBarrierStatus?> LinkBarrier(bool start) => _node.LinkBarrier(start);
     public Task<SyncProgress?> Repair() => _node.Repair();

@@ -100,11 +100,11 @@ public sealed class RingTests : NodeTestKit
         Assert.Equal([Node2, Node3], gossiped.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
     }
 
-    private static Task<string> Set(IActorRef ring, string bucket, BucketProperties properties)
+    private static async Task<string> Set(IActorRef ring, string bucket, BucketProperties properties)
     {
-        var done = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var done = new TaskCompletionSource<Outcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         ring.Tell(new SetProperties(bucket, properties, done));
-        return done.Task.WaitAsync(TimeSpan.FromSeconds(60));
+        return await done.Task.WaitAsync(TimeSpan.FromSeconds(60)) is NotReady rejection ? rejection.Reason : "";
     }
 
     private async Task<IActorRef> StartRing(NodeWiring wiring)

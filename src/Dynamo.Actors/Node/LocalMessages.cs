@@ -50,8 +50,8 @@ internal sealed record PeerActive(NodeId Node) : INoSerializationVerificationNee
 /// <summary>Akka.Cluster's verdict on a node.</summary>
 internal sealed record ClusterVerdict(NodeId Node, PeerVerdict Verdict) : INoSerializationVerificationNeeded;
 
-/// <summary>A request to set a bucket's properties; <c>Done</c> completes with "" or an error message.</summary>
-internal sealed record SetProperties(string Bucket, BucketProperties? Properties, TaskCompletionSource<string> Done)
+/// <summary>A request to set a bucket's properties; <c>Done</c> completes with the outcome.</summary>
+internal sealed record SetProperties(string Bucket, BucketProperties? Properties, TaskCompletionSource<Outcome> Done)
     : INoSerializationVerificationNeeded;
 
 /// <summary>The signal to update the linked cluster's replication lag in the node's telemetry.</summary>

@@ -10,7 +10,7 @@ internal sealed class RingActor : MachineActor
 {
     private readonly ClusterViewManager _ring;
     private readonly TaskCompletionSource _ready;
-    private readonly Dictionary<RequestId, TaskCompletionSource<string>> _pendingUpdates = [];
+    private readonly Dictionary<RequestId, TaskCompletionSource<Outcome>> _pendingUpdates = [];
 
     /// <summary>Loads the ring from the store.</summary>
     /// <remarks><c>ready</c> completes with the first view, or fails with <see cref="DynamoStartException"/>.</remarks>
@@ -56,8 +56,7 @@ internal sealed class RingActor : MachineActor
 
     protected override void OnReply(RequestId request, Outcome outcome)
     {
-        if (_pendingUpdates.Remove(request, out var done))
-            done.TrySetResult(outcome is NotReady { Reason: var reason } ? reason : "");
+        if (_pendingUpdates.Remove(request, out var done)) done.TrySetResult(outcome);
     }
 
     protected override void OnStartOver(IReadOnlyList<StoreChange> initialContent)

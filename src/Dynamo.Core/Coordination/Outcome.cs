@@ -172,5 +172,8 @@ public sealed record Overloaded(string Reason) : Outcome
 /// <summary>A rejection because the node cannot serve yet or its store has failed. Try another node.</summary>
 public sealed record NotReady(string Reason) : Outcome
 {
+    /// <summary>The kind of error, for a rejected change of bucket properties. It is not sent to other nodes.</summary>
+    internal ErrorCode Code { get; init; } = ErrorCode.Unavailable;
+
     public override string Sentence => Reason;
 }

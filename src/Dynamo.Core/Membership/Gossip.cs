@@ -78,9 +78,6 @@ public sealed class Gossip
         return error;
     }
 
-    internal string TryChange(string bucket, BucketProperties? properties, RingState rings) =>
-        QueueChange(bucket, properties, rings)?.Message ?? "";
-
     /// <summary>Stores and broadcasts the pending changes; the request completes once locally durable.</summary>
     internal RequestId BroadcastChanges(Instant now, Effects effects)
     {

@@ -117,9 +117,8 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
             Join { Member: var member } =>
                 ValidateWeight(member.Node, member.Weight) ?? ChangeOrigin.ValidateText("zone", member.Zone),
             Weigh weigh => ValidateWeight(weigh.Node, weigh.Weight),
-            Link link when link.With.Check() is { Length: > 0 } error => DynamoError.Invalid(error),
-            Unlink unlink when ClusterLink.CheckName(unlink.Name) is { Length: > 0 } error =>
-                DynamoError.Invalid(error),
+            Link link => link.With.Validate(),
+            Unlink unlink => ClusterLink.ValidateName(unlink.Name),
             _ => null,
         };
     }

@@ -3,8 +3,6 @@ namespace Dynamo.Core;
 /// <summary>Checks a change of bucket properties against the protocol level and the cluster's state.</summary>
 internal static class PropertyChange
 {
-    private const string RemoveLinkFirst = "Remove the link first.";
-
     // The protocol level that introduced the rw property.
     private const int RwLevel = 1;
 
@@ -14,9 +12,6 @@ internal static class PropertyChange
         (properties?.Ttl is null ? null : Expiry.CheckSupported(rings))
             ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Reject(bucket, rings)
             ?? CheckRw(properties, rings) ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
-
-    /// <summary>Returns whether a rejection is permanent, so that a retry cannot succeed.</summary>
-    public static bool IsFinal(string error) => error.EndsWith(RemoveLinkFirst, StringComparison.Ordinal);
 
     // The remote cluster may hold values that were deleted here while the bucket was not replicated.
     private static DynamoError? CheckReplicate(
@@ -30,7 +25,7 @@ internal static class PropertyChange
         var after = properties ?? (TypedBucket.IsType(bucket) ? BucketProperties.Standard : known.InheritedBy(bucket));
         return !after.Replicate ? null : new(ErrorCode.ClusterIsLinked,
             $"While {link.Name} is linked, replicate must stay false, or keys deleted here could reappear. "
-            + RemoveLinkFirst);
+            + "Remove the link first.");
     }
 
     private static DynamoError? CheckRw(BucketProperties? properties, RingState rings) =>

@@ -178,7 +178,8 @@ internal sealed class ClusterViewManager : INodeMachine
         var (rings, waiting) = (Rings, new List<RequestId>());
         foreach (var (request, bucket, properties) in _pendingChanges)
         {
-            if (_gossip.QueueChange(bucket, properties, rings) is { } error) Respond(request, error.Message, effects);
+            if (_gossip.QueueChange(bucket, properties, rings) is { } error)
+                effects.Reply(request, new NotReady(error.Message) { Code = error.Code });
             else waiting.Add(request);
         }
 

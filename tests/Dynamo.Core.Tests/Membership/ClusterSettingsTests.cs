@@ -67,6 +67,7 @@ public class ClusterSettingsTests
     {
         var cluster = new VirtualCluster(nodes: 3, settings: NodeSettings.Standard with { FormatLevel = 0 });
         var rejected = Assert.IsType<NotReady>(cluster.SetProperties(cluster.Nodes[0], ClusterSettings.Bucket, ClusterSettings.Of(PlusInKeys.Literal)));
+        Assert.Equal(ErrorCode.UpgradeRequired, rejected.Code);
         Assert.Contains("every member", rejected.Sentence);
         Assert.IsNotType<NotReady>(cluster.SetProperties(cluster.Nodes[0], "b", new BucketProperties { NVal = 2 }));
         AssertAll(cluster, PlusInKeys.Blank);
