@@ -25,7 +25,7 @@ public sealed class HostileSystemTests : IAsyncLifetime
     // Every actor that a node has below /user, by its path.
     private static readonly string[] Actors =
     [
-        "", "/link", "/replicas", "/lister", "/coordinator", "/handoff", "/anti-entropy", "/rehoming", "/reaper", "/islands", "/ring", "/client",
+        "", "/link", "/replicas", "/lister", "/coordinator", "/handoff", "/anti-entropy", "/rehoming", "/reaper", "/cluster-join", "/ring", "/client",
     ];
 
     private readonly LoopbackCluster _cluster = LoopbackCluster.Of(1);
