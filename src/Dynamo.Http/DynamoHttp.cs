@@ -65,9 +65,7 @@ public sealed class DynamoHttp : IAsyncDisposable
     public int Port { get; private set; }
 
     /// <summary>Starts an HTTP server for a node.</summary>
-    /// <param name="node">The node to serve. It is not disposed with the server.</param>
-    /// <param name="options">The server settings.</param>
-    /// <param name="cancel">Cancels startup.</param>
+    /// <remarks>The node is not disposed with the server.</remarks>
     /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoHttp> StartAsync(INodePort node, HttpOptions options, CancellationToken cancel = default)
     {

@@ -22,7 +22,6 @@ internal static class OpenFiles
     /// <summary>The number of connections rejected or closed to conserve descriptors.</summary>
     public static long Rejected => Volatile.Read(ref _rejected);
 
-    /// <summary>Adds to the count of rejected connections.</summary>
     public static void CountRejected(int connections = 1) => Interlocked.Add(ref _rejected, connections);
 }
 

@@ -5,7 +5,6 @@ namespace Dynamo.Platform;
 /// <param name="TokenLikeComments">The 1-based numbers of the comment lines that contain no whitespace.</param>
 internal sealed record TokenFile(string[] Tokens, int[] TokenLikeComments)
 {
-    /// <summary>Returns whether a trimmed line is a comment.</summary>
     public static bool IsComment(string line) => line.StartsWith('#');
 
     /// <summary>Parses the bytes of a token file.</summary>
@@ -45,7 +44,6 @@ internal sealed record TokenFile(string[] Tokens, int[] TokenLikeComments)
     }
 
     /// <summary>Returns warnings about content that is valid but may be unintended. They contain no tokens.</summary>
-    /// <param name="path">The file's path, for the messages.</param>
     public IEnumerable<string> Warnings(string path)
     {
         if (TokenLikeComments.Length > 0)

@@ -133,6 +133,4 @@ internal sealed class Frames(PipeReader input, PipeWriter output, TimeProvider t
 }
 
 /// <summary>A frame header.</summary>
-/// <param name="Code">The message code; see <see cref="MessageCodes"/>.</param>
-/// <param name="Length">The message length, in bytes.</param>
 internal readonly record struct RiakFrameHeader(byte Code, long Length);

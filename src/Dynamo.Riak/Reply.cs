@@ -5,8 +5,7 @@ using Google.Protobuf;
 namespace Dynamo.Riak;
 
 /// <summary>A response message and its code.</summary>
-/// <param name="Code">The response code.</param>
-/// <param name="Message">The message, or null if it has no fields.</param>
+/// <remarks>The message is null if it has no fields.</remarks>
 internal readonly record struct Reply(byte Code, IMessage? Message = null)
 {
     /// <summary>Creates the success response for a request code.</summary>

@@ -56,7 +56,6 @@ internal static class RiakNames
             ? error with { Message = $"No bucket-type named '{type.ToStringUtf8()}'" } : error;
     }
 
-    /// <summary>Decodes a key.</summary>
     public static DynamoError? Key(INodePort node, ByteString type, ByteString raw, ByteString name, out Key key)
     {
         key = null!;

@@ -9,7 +9,6 @@ internal static class ChangeCodec
     // Stored in journals: never renumber.
     private const byte PutRecord = 1, RemoveRecord = 2, PutHint = 3, RemoveHint = 4, PutLease = 5, PutCell = 6;
 
-    /// <summary>Appends a change.</summary>
     public static void Write(WireWriter to, StoreChange change)
     {
         switch (change)

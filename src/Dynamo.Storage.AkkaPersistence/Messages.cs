@@ -21,9 +21,6 @@ internal sealed record JournalHeader(string Owner, ulong JournalId, ulong Writer
 internal sealed record WriteBatch(JournalHeader Header, long Previous, ReadOnlyMemory<byte> Changes);
 
 /// <summary>The snapshot of the persistent actor. It is saved after all of its parts.</summary>
-/// <param name="Header">The store and its writer.</param>
-/// <param name="Parts">The number of parts.</param>
-/// <param name="Bytes">The total size of the parts.</param>
 internal sealed record SnapshotManifest(JournalHeader Header, int Parts, long Bytes);
 
 /// <summary>A bounded piece of a snapshot.</summary>

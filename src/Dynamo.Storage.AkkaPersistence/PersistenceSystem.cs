@@ -77,10 +77,8 @@ internal sealed class PersistenceSystem : IDisposable
         }
     }
 
-    /// <summary>The actor system.</summary>
     public ActorSystem System { get; }
 
-    /// <summary>The journal plugin.</summary>
     public IActorRef Journal { get; }
 
     /// <summary>The snapshot store plugin.</summary>

@@ -43,7 +43,6 @@ internal sealed class Replay(MemoryEngine memory, long snapshotAt, JournalHeader
     }
 
     /// <summary>Applies the last event.</summary>
-    /// <param name="highest">The journal's highest sequence number.</param>
     /// <exception cref="JournalException">The journal does not end with that event.</exception>
     public void Complete(long highest)
     {

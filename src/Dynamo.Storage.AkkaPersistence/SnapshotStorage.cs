@@ -25,7 +25,6 @@ internal sealed class SnapshotStorage(PersistenceSystem system, string persisten
             ? part.Changes
             : throw new JournalException($"Part {index} of snapshot {at} is missing.");
 
-    /// <summary>Saves a part.</summary>
     public Task SavePart(long at, int index, byte[] changes) => Save(PartId(index), at, new SnapshotPart(changes));
 
     /// <summary>Saves the manifest, which commits the snapshot.</summary>

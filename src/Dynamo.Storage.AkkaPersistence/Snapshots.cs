@@ -7,13 +7,8 @@ namespace Dynamo.Storage;
 /// <remarks>
 /// A snapshot is fuzzy: each part shows its rows at some time after the snapshot's event. Changes replace whole rows,
 /// so replaying the later events yields the exact state. A part is saved only once the writes it shows are durable.
+/// <paramref name="lastBytes"/> is the size of the latest snapshot.
 /// </remarks>
-/// <param name="memory">The state.</param>
-/// <param name="queue">The queue of writes.</param>
-/// <param name="journal">The journal.</param>
-/// <param name="storage">The snapshot store.</param>
-/// <param name="options">The engine's options.</param>
-/// <param name="lastBytes">The size of the latest snapshot.</param>
 internal sealed class Snapshots(
     MemoryEngine memory, WriteQueue queue, Journal journal, SnapshotStorage storage, PersistenceOptions options,
     long lastBytes)

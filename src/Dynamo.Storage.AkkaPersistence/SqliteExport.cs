@@ -13,7 +13,6 @@ internal sealed class SqliteExport : IStoreExport
     /// <inheritdoc/>
     public string Folder { get; }
 
-    /// <summary>The database file.</summary>
     public string Database => Path.Combine(Folder, SqliteEngine.FileName);
 
     /// <summary>Writes a point-in-time copy of the durable state while writes continue.</summary>

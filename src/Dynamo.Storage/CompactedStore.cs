@@ -10,7 +10,6 @@ namespace Dynamo.Storage;
 public static class CompactedStore
 {
     /// <summary>Compacts the store of a folder that no process has open.</summary>
-    /// <param name="folder">The node's data folder.</param>
     /// <returns>The bytes of the database before and after.</returns>
     /// <exception cref="StorageOpenException">Compaction failed; the store is unchanged.</exception>
     public static (long Before, long After) Write(string folder)

@@ -10,14 +10,10 @@ namespace Dynamo.Storage;
 /// </remarks>
 public static class DataFolder
 {
-    /// <summary>The name of the file.</summary>
     public const string MarkerFile = "dynamo.node";
 
     /// <summary>Creates and claims a directory, or checks that it already belongs to this node.</summary>
-    /// <param name="path">The folder.</param>
-    /// <param name="runtime">"akka" or "embedded".</param>
-    /// <param name="node">The node.</param>
-    /// <param name="founding">The cluster's bootstrap configuration.</param>
+    /// <remarks>The runtime is "akka" or "embedded"; <paramref name="founding"/> is the bootstrap configuration.</remarks>
     /// <exception cref="StorageOpenException">It is unusable or belongs to another node or cluster.</exception>
     public static void Claim(string path, string runtime, NodeId node, Founding founding) =>
         Claim(path, runtime, node, founding.ClusterId, founding);

@@ -15,9 +15,7 @@ internal sealed record CertificateExpiry(string Listener, string Subject, DateTi
     public const string Remote = "remote";
 
     /// <summary>Builds a certificate's chain, without network access, and returns its earliest expiry.</summary>
-    /// <param name="listener">The listener that presents the certificate.</param>
-    /// <param name="certificate">The node's certificate.</param>
-    /// <param name="issuers">Candidate issuers, in addition to the system's trust store.</param>
+    /// <remarks><paramref name="issuers"/> are searched in addition to the system's trust store.</remarks>
     public static CertificateExpiry Of(
         string listener, X509Certificate2 certificate, X509Certificate2Collection issuers)
     {

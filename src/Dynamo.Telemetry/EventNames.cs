@@ -3,7 +3,6 @@ namespace Dynamo.Telemetry;
 /// <summary>The names of all log events, documented in docs/reference/logs.md.</summary>
 public static class EventNames
 {
-    /// <summary>All event names.</summary>
     public static IEnumerable<string> All =>
         typeof(EventNames).GetFields().Where(static f => f.IsLiteral).Select(static f => (string)f.GetRawConstantValue()!);
 

@@ -5,7 +5,6 @@ public sealed partial class LinkTraffic
 {
     private long _requestMessages, _backgroundMessages, _requestFrames, _backgroundFrames;
 
-    /// <summary>The current counts.</summary>
     public LinkCounts Counts => new(
         Volatile.Read(ref _requestMessages), Volatile.Read(ref _backgroundMessages),
         Volatile.Read(ref _requestFrames), Volatile.Read(ref _backgroundFrames));

@@ -36,7 +36,6 @@ public static class MetricCatalogue
     public static readonly Metric CommitWrites = Distribution(
         "dynamo_storage_commit_writes", "", "Writes per storage transaction.", static node => node.Store.BatchWrites);
 
-    /// <summary>All node metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
     [
         .. new NodeCounters().Snapshot().Keys.Select(Counter),
@@ -146,12 +145,8 @@ public sealed record Metric(string Name, MetricKind Kind, string Unit, string He
 }
 
 /// <summary>One value of a metric.</summary>
-/// <param name="Value">The value.</param>
-/// <param name="Label">The label's name; empty if the metric has a single sample.</param>
-/// <param name="Of">The label's value.</param>
+/// <remarks><c>Of</c> is the value of the label, whose name is empty if the metric has a single sample.</remarks>
 public readonly record struct Sample(double Value, string Label = "", string Of = "");
 
 /// <summary>One histogram of a family.</summary>
-/// <param name="Values">The histogram.</param>
-/// <param name="Labels">The labels that identify it within the family.</param>
 public readonly record struct Buckets(HistogramSnapshot Values, params (string Name, string Value)[] Labels);

@@ -7,10 +7,8 @@ namespace Dynamo.Telemetry;
 /// <summary>A snapshot of all of a node's metrics.</summary>
 public sealed partial record NodeReading
 {
-    /// <summary>The node's name.</summary>
     public required string Node { get; init; }
 
-    /// <summary>The cluster's name.</summary>
     public required string Cluster { get; init; }
 
     /// <summary>The runtime: "akka" or "embedded".</summary>

@@ -37,11 +37,7 @@ public sealed class NodeTelemetry : IDisposable
     private (long At, NodeReading? Reading) _last;
 
     /// <summary>Creates a node's telemetry and registers it with the meter.</summary>
-    /// <param name="self">The node's id.</param>
-    /// <param name="founding">The cluster's bootstrap configuration.</param>
-    /// <param name="runtime">"akka" or "embedded".</param>
-    /// <param name="store">The node's store, which is read until this instance is disposed.</param>
-    /// <param name="options">The logging and tracing options.</param>
+    /// <remarks>The store is read until this instance is disposed. The runtime is "akka" or "embedded".</remarks>
     public NodeTelemetry(NodeId self, Founding founding, string runtime, IStorageEngine store, TelemetryOptions options)
     {
         (_self, _store, _options, Runtime) = (self, store, options, runtime);
@@ -52,10 +48,8 @@ public sealed class NodeTelemetry : IDisposable
         NodeMeter.Add(this);
     }
 
-    /// <summary>The cluster's name.</summary>
     public string Cluster { get; }
 
-    /// <summary>The node's name.</summary>
     public string Node { get; }
 
     /// <summary>The runtime: "akka" or "embedded".</summary>

@@ -9,7 +9,6 @@ namespace Dynamo.Telemetry;
 /// <remarks>They are not part of the meter, because .NET's System.Runtime meter covers them.</remarks>
 public static class ProcessMetrics
 {
-    /// <summary>All process metrics.</summary>
     public static readonly ImmutableArray<Metric> All =
     [
         Of("process_cpu_seconds_total", MetricKind.Counter, "s", "CPU time that the process has used.",

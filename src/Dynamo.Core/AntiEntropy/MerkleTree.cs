@@ -23,7 +23,6 @@ public sealed class MerkleTree
     /// <summary>The number of levels of inner nodes.</summary>
     public const int Levels = 3;
 
-    /// <summary>The number of leaves.</summary>
     public const int Leaves = 1 << (4 * Levels);
 
     private static readonly ulong[] None = new ulong[FanOut];

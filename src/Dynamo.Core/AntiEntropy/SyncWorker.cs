@@ -311,6 +311,5 @@ public sealed record SyncProgress
     /// <summary>The number of exchanges in which a replica failed to read its store or timed out.</summary>
     public long Failed { get; init; }
 
-    /// <summary>The number of keys repaired.</summary>
     public long KeysRepaired { get; init; }
 }

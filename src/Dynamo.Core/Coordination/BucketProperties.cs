@@ -7,7 +7,6 @@ public sealed partial record BucketProperties
     /// <summary>The largest <see cref="NVal"/>.</summary>
     public const int MaxNVal = 16;
 
-    /// <summary>The default properties.</summary>
     public static readonly BucketProperties Standard = new();
 
     /// <summary>The replication factor N: the number of replicas of each key, 1 to 16. The default is 3.</summary>

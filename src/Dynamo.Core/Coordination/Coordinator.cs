@@ -26,10 +26,7 @@ public sealed class Coordinator : INodeMachine
     private int _earlierRequests;
 
     /// <summary>Creates a coordinator. Call <see cref="OnView"/> before the first request.</summary>
-    /// <param name="self">This node.</param>
-    /// <param name="settings">Timeouts and limits.</param>
-    /// <param name="contexts">The codec for context tokens.</param>
-    /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
+    /// <remarks><paramref name="entropy"/> is a random seed that keeps request ids distinct across restarts.</remarks>
     public Coordinator(NodeId self, NodeSettings settings, ContextCodec contexts, ulong entropy)
     {
         _self = self;
@@ -92,10 +89,7 @@ public sealed class Coordinator : INodeMachine
     }
 
     /// <summary>Starts a client's request and returns the id that its response will carry.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="now">The current time, from which the timeout is measured.</param>
-    /// <param name="effects">Receives the effects.</param>
-    /// <param name="arrival">The request's arrival at the node, or null if it has just arrived.</param>
+    /// <remarks><paramref name="arrival"/> is null if the request has just arrived. The timeout starts now.</remarks>
     public RequestId Request(ClientRequest request, Instant now, Effects effects, Arrival? arrival = null)
     {
         var id = NextId();

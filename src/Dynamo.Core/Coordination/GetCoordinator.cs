@@ -38,15 +38,7 @@ public sealed class GetCoordinator
     private bool _isIsolated;
 
     /// <summary>Creates a get that has not sent anything yet.</summary>
-    /// <param name="id">The request's id at this coordinator.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="quorum">N, R and PR.</param>
-    /// <param name="lastWriteWins">Whether the client sees only the latest version.</param>
-    /// <param name="targets">The replicas to read from.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="timeout">The timeout of the request.</param>
-    /// <param name="replicaTimeout">The time after which an unresponsive replica is replaced by a fallback.</param>
+    /// <remarks>A replica that does not respond within <paramref name="replicaTimeout"/> is replaced by a fallback.</remarks>
     public GetCoordinator(
         RequestId id, Key key, ReadQuorum quorum, bool lastWriteWins, ReplicaTargets targets,
         NodeId self, Instant now, TimeSpan timeout, TimeSpan replicaTimeout)
@@ -81,7 +73,6 @@ public sealed class GetCoordinator
     /// <summary>Whether this node is isolated, in which case the get fails as soon as a replica times out.</summary>
     public bool HearsNobody { init => _isIsolated = value; }
 
-    /// <summary>The current state.</summary>
     internal GetState State { get; private set; } = GetState.AwaitingQuorum;
 
     /// <summary>Queries the replicas, or fails at once if too few are reachable.</summary>

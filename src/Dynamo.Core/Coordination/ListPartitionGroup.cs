@@ -22,14 +22,12 @@ internal sealed class ListPartitionGroup(ImmutableArray<NodeId> owners, Immutabl
     /// <summary>The nodes whose next page is needed before the merge can continue.</summary>
     public IEnumerable<NodeId> NodesToQuery => _sources.Where(static s => s.IsEmpty && !s.IsDone).Select(static s => s.Node);
 
-    /// <summary>Returns the request for a node's next page.</summary>
     public ListPage PageOf(NodeId node, RequestId id, string? bucket)
     {
         var source = SourceOf(node);
         return new ListPage(id, source.Rest, bucket, source.After);
     }
 
-    /// <summary>Merges a node's page.</summary>
     public void Add(NodeId node, ListPageReply reply, Func<Key, PartitionId> partitionOf)
     {
         SourceOf(node).Take(reply);

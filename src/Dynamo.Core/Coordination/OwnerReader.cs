@@ -23,7 +23,6 @@ public sealed partial class OwnerReader
         Deadline = deadline;
     }
 
-    /// <summary>The key's partition.</summary>
     public PartitionId Partition { get; }
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>

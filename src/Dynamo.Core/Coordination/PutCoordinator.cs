@@ -111,7 +111,6 @@ public sealed class PutCoordinator
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline => IsFinished ? Instant.Never : Instant.Min(_replicaDeadline, _deadline);
 
-    /// <summary>The current state.</summary>
     internal PutState State { get; private set; } = PutState.WritingLocally;
 
     /// <summary>The CRDT update to write, or null for a plain value.</summary>

@@ -44,7 +44,6 @@ public sealed class ReplicaTargets
     /// <summary>The ring that determines the owners.</summary>
     public Ring Ring => _view.Ring;
 
-    /// <summary>The key's partition.</summary>
     public PartitionId Partition { get; }
 
     /// <summary>The requested number of replicas.</summary>

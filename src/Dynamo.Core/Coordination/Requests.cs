@@ -9,8 +9,6 @@ public abstract record ClientRequest
 }
 
 /// <summary>A request to read a key.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Options">Overrides of the bucket's properties.</param>
 public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest;
 
 /// <summary>A read of one owner's replica in a client-coordinated get; see <see cref="OwnerRead"/>.</summary>
@@ -25,10 +23,7 @@ public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest;
 public sealed record OwnerReadRequest(Key Key, ulong RingVersion, int ShowUpTo, GetOptions Options) : ClientRequest;
 
 /// <summary>A request to write a value.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Context">The causal context from a get of this key, or empty for a blind write.</param>
-/// <param name="Value">The value; null writes a tombstone.</param>
-/// <param name="Options">Overrides of the bucket's properties.</param>
+/// <remarks>The context is that of a get, or empty for a blind write. A null value writes a tombstone.</remarks>
 public sealed record PutRequest(Key Key, ReadOnlyMemory<byte> Context, Value? Value, PutOptions Options) : ClientRequest;
 
 /// <summary>A CRDT update, decoded from the put that carries it (<see cref="DataUpdate.ToRequest"/>).</summary>
@@ -108,14 +103,12 @@ internal enum ListingStep
     /// <summary>Requests the next page, from the node that served the previous one.</summary>
     Continue = 1,
 
-    /// <summary>Cancels the listing.</summary>
     Cancel = 2,
 }
 
 /// <summary>The options of a get. Quorum options that are not set use the bucket's properties.</summary>
 public sealed record GetOptions
 {
-    /// <summary>The default options.</summary>
     public static readonly GetOptions None = new();
 
     /// <inheritdoc cref="BucketProperties.R"/>
@@ -147,7 +140,6 @@ public sealed record GetOptions
 /// <summary>The options of a write. Quorum options that are not set use the bucket's properties.</summary>
 public sealed record PutOptions
 {
-    /// <summary>The default options.</summary>
     public static readonly PutOptions None = new();
 
     /// <inheritdoc cref="BucketProperties.W"/>

@@ -118,11 +118,8 @@ internal sealed class WriteAcknowledgements(WriteGroup[] groups)
 
 /// <summary>The replicas of a key and their write quorum according to one ring.</summary>
 /// <remarks>During a membership change a put has two groups, and is acknowledged when both quorums are met.</remarks>
-/// <param name="Targets">The replicas to write to.</param>
-/// <param name="Quorum">N, W, PW and DW.</param>
 public sealed record WriteGroup(ReplicaTargets Targets, WriteQuorum Quorum)
 {
-    /// <summary>The owners of the key.</summary>
     public ImmutableArray<NodeId> Owners => Targets.Primaries;
 
     /// <summary>Returns whether a node is in the group's ring. A leaving node does not count for the next ring.</summary>

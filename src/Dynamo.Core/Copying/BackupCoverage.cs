@@ -42,7 +42,6 @@ internal sealed class BackupCoverage
         _isStale = [.. backups.Select(backup => backup.Marks.Select((_, p) => IsBehind(backup, p)).ToArray())];
     }
 
-    /// <summary>The number of partitions.</summary>
     public int Partitions => _backups[0].Marks.Length;
 
     /// <summary>The members that have no backup.</summary>

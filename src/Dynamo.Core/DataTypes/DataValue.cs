@@ -121,9 +121,7 @@ public sealed class DataValue
 }
 
 /// <summary>A field of a map.</summary>
-/// <param name="Kind">The field's kind. Fields of different kinds may share a name.</param>
-/// <param name="Name">The field's name.</param>
-/// <param name="Value">The field's value.</param>
+/// <remarks>Fields of different kinds may share a name.</remarks>
 public readonly record struct DataField(DataKind Kind, ReadOnlyMemory<byte> Name, DataValue Value);
 
 /// <summary>Writes CRDTs in Riak's JSON format, for the HTTP API and for applications that serialize them.</summary>

@@ -11,7 +11,6 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that index queries require.</summary>
     internal const int Level = 4;
 
-    /// <summary>The maximum page size.</summary>
     public const int MaxPageSize = 1000;
 
     /// <summary>The maximum length of a term or regular expression, in bytes.</summary>

@@ -33,7 +33,6 @@ public static partial class IndexField
 
     private const int LengthPrefixBytes = 2, SignBias = 0x8000;
 
-    /// <summary>Returns whether a field holds integers.</summary>
     public static bool IsInteger(string field) => field.EndsWith(IntegerSuffix, StringComparison.Ordinal);
 
     /// <summary>Returns whether a field is built in: <c>$key</c> or <c>$bucket</c>.</summary>

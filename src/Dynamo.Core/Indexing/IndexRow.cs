@@ -12,8 +12,6 @@ public readonly record struct IndexedTerm(string Field, byte[] Term, long Ends)
 }
 
 /// <summary>A position in a secondary index, ordered by the bytes of the term and then of the key's name.</summary>
-/// <param name="Term">The encoded term.</param>
-/// <param name="Name">The key's name.</param>
 public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemory<byte> Name) : IComparable<IndexPlace>
 {
     /// <inheritdoc/>

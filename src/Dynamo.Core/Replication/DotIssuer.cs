@@ -27,11 +27,7 @@ public sealed class DotIssuer
     private bool _hasIssued;
 
     /// <summary>Creates an issuer that continues a sealed lease, or otherwise starts a new generation.</summary>
-    /// <param name="self">The local node.</param>
-    /// <param name="partition">The partition.</param>
-    /// <param name="lease">The stored lease, or null.</param>
-    /// <param name="block">The number of counter values to lease at a time, at least 1.</param>
-    /// <param name="random">The source of generation ids.</param>
+    /// <remarks>Counter values are leased <paramref name="block"/> (at least 1) at a time.</remarks>
     public DotIssuer(NodeId self, PartitionId partition, GenerationLease? lease, int block, Prng random)
     {
         _self = self;

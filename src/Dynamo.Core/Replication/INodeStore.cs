@@ -11,7 +11,6 @@ namespace Dynamo.Core;
 /// </remarks>
 public interface INodeStore
 {
-    /// <summary>Reads a key's record.</summary>
     StoreRead Read(PartitionId partition, Key key);
 
     /// <summary>Reads a key's record, but may return only the version metadata of a large one.</summary>
@@ -258,6 +257,4 @@ public readonly record struct PartitionSize(long Keys, long Bytes)
 /// Without it, a truncated scan would look like the end of a partition, and an unreadable hint would be overwritten.
 /// The runtime fails the step and retries it later. Nothing has been changed.
 /// </remarks>
-/// <param name="sentence">The error message.</param>
-/// <param name="cause">The storage engine's exception.</param>
 public sealed class StoreFailedException(string sentence, Exception? cause = null) : Exception(sentence, cause);

@@ -12,9 +12,7 @@ public static class KeyLister
     private const int InitialScanRows = 8;
 
     /// <summary>Returns the next page of the requested partitions.</summary>
-    /// <param name="store">The local store.</param>
-    /// <param name="page">The request.</param>
-    /// <param name="limit">The maximum number of keys to return, and roughly to examine; at least 1.</param>
+    /// <remarks><paramref name="limit"/> (at least 1) bounds the keys returned, and roughly those examined.</remarks>
     public static ListPageReply Answer(INodeStore store, ListPage page, int limit)
     {
         try

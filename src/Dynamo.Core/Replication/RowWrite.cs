@@ -15,7 +15,6 @@ internal readonly record struct RowWrite(
     /// <summary>The range of dots that the write adds to the clock, ending in its own dot.</summary>
     public required DotRange Claim { get; init; }
 
-    /// <summary>The new version.</summary>
     public required Sibling Version { get; init; }
 
     /// <summary>A record that holds only the new version, without the row's other siblings.</summary>

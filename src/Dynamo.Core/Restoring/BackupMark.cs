@@ -35,7 +35,6 @@ public sealed record BackupMark(NodeId Node, string ClusterId, ulong Ring, Insta
         return reader.Failed ? null : mark;
     }
 
-    /// <summary>Encodes the mark.</summary>
     public ReadOnlyMemory<byte> ToBytes()
     {
         var writer = new WireWriter();

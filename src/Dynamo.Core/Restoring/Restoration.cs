@@ -53,7 +53,6 @@ public sealed class Restoration
     /// <summary>Whether the restore is complete, so that the backup is no longer needed.</summary>
     public bool IsOver { get; private set; }
 
-    /// <summary>The current progress.</summary>
     public RestoreProgress Progress => new(
         IsOver, _partitionCount, IsOver ? 0 : _pages.PartitionsLeft,
         _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,

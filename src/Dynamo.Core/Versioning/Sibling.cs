@@ -9,7 +9,6 @@ namespace Dynamo.Core;
 /// <param name="Value">The value, or null for a tombstone, which marks a delete.</param>
 public sealed record Sibling(Dot Dot, long Timestamp, Value? Value)
 {
-    /// <summary>Whether this is a tombstone.</summary>
     public bool IsTombstone => Value is null;
 
     /// <summary>The expiry time in microseconds since the Unix epoch, or 0 for none.</summary>

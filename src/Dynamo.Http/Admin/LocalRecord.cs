@@ -9,6 +9,4 @@ namespace Dynamo.Http;
 public sealed record LocalRecord(StoreReadStatus Status, Record? Record, ImmutableArray<LocalHint> Hints);
 
 /// <summary>A hint: a record stored on behalf of another node.</summary>
-/// <param name="Owner">The node it is intended for.</param>
-/// <param name="Record">The record.</param>
 public sealed record LocalHint(NodeId Owner, Record Record);

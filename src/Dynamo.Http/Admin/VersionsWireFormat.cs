@@ -47,7 +47,6 @@ internal static class VersionsWireFormat
         return to.ToArray();
     }
 
-    /// <summary>Parses a read request.</summary>
     public static DynamoError? DecodeReadRequest(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> queries)
     {
         queries = [];
@@ -57,7 +56,6 @@ internal static class VersionsWireFormat
         return from.Error is { } message ? DynamoError.Invalid(message) : null;
     }
 
-    /// <summary>Parses a merge request.</summary>
     public static DynamoError? DecodeMergeRequest(ReadOnlySpan<byte> body, out List<(Key Key, Record Record)> versions)
     {
         versions = [];

@@ -52,7 +52,6 @@ internal static class DataOperationParser
             else target.Add(set, element.Span);
     }
 
-    /// <summary>Reads an operation's causal context.</summary>
     public static DynamoError? ReadContext(JsonElement body, out byte[] context)
     {
         context = [];

@@ -122,9 +122,7 @@ internal sealed class DataTarget
 }
 
 /// <summary>A client's operation on a CRDT.</summary>
-/// <param name="Kind">The CRDT type.</param>
-/// <param name="Update">The changes, or null for a top-level counter.</param>
-/// <param name="Delta">The increment of a top-level counter.</param>
+/// <remarks>A top-level counter has a <c>Delta</c> and no <c>Update</c>.</remarks>
 internal readonly record struct DataOperation(DataKind Kind, DataUpdate? Update, long Delta = 0);
 
 /// <summary>The result of a CRDT request.</summary>

@@ -57,7 +57,6 @@ internal sealed class IndexHeader
         return null;
     }
 
-    /// <summary>Returns the index headers for a value.</summary>
     public static IEnumerable<(string Name, string Text)> Of(Value value)
     {
         var latin = StoredHeader.Latin(value);

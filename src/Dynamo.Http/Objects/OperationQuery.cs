@@ -3,9 +3,7 @@ using System.Globalization;
 namespace Dynamo.Http;
 
 /// <summary>The query parameters of a key operation: quorums, timeout and response options.</summary>
-/// <param name="Get">Read options.</param>
-/// <param name="Put">Write options.</param>
-/// <param name="Vtag">The requested sibling, or null for all.</param>
+/// <remarks><c>Vtag</c> selects one sibling; null selects all.</remarks>
 internal sealed record OperationQuery(GetOptions Get, PutOptions Put, string? Vtag)
 {
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);

@@ -4,9 +4,7 @@ using System.Text;
 namespace Dynamo.Http;
 
 /// <summary>The permission granted to a token's holder.</summary>
-/// <param name="Name">The token's label, or "".</param>
-/// <param name="Permission">The permission level.</param>
-/// <param name="Hash">The token's hash.</param>
+/// <remarks>The name is the token's label, or "" if it has none.</remarks>
 internal sealed record Grant(string Name, Right Permission, byte[] Hash)
 {
     /// <summary>The grant for all clients when authentication is disabled.</summary>

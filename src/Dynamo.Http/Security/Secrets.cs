@@ -23,9 +23,7 @@ internal sealed class Secrets : IDisposable
     private Grant[] _grants = [];
 
     /// <summary>Loads the tokens and the certificate.</summary>
-    /// <param name="node">The node that the server belongs to.</param>
-    /// <param name="options">The server's settings.</param>
-    /// <param name="server">The server's name in log messages.</param>
+    /// <remarks><paramref name="server"/> is the server's name in log messages.</remarks>
     /// <exception cref="HttpStartException">A file is unreadable or invalid.</exception>
     public Secrets(INodePort node, HttpOptions options, string server)
     {

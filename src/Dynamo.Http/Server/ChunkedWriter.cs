@@ -8,7 +8,6 @@ internal static class ChunkedWriter
     /// <summary>The maximum time that a client may take to read one chunk.</summary>
     public static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>The chunk size, in bytes.</summary>
     public const int ChunkBytes = 16 << 10;
 
     /// <summary>Writes bytes in chunks of <see cref="ChunkBytes"/>. Returns false if the client is gone.</summary>

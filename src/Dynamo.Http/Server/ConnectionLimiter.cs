@@ -115,7 +115,6 @@ internal sealed class ConnectionLimiter(Func<bool> isFull)
         /// <summary>Aborts the connection to free its descriptor.</summary>
         public void Evict() => _connection.Abort(new ConnectionAbortedException("Idle connection evicted: too many open files."));
 
-        /// <summary>Removes the connection from the idle list.</summary>
         public void RemoveFromIdleList()
         {
             lock (_limiter._idle)

@@ -17,7 +17,6 @@ internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpO
 
     public RequestTarget Target { get; } = target;
 
-    /// <summary>The bucket type.</summary>
     public string Type { get; set; } = TypedBucket.Default;
 
     /// <summary>The bucket in <see cref="TypedBucket"/> form; empty if the path has none.</summary>

@@ -6,15 +6,11 @@ using Dynamo.Platform;
 namespace Dynamo.Storage;
 
 /// <summary>One file of a backup.</summary>
-/// <param name="Name">Its name within the folder.</param>
-/// <param name="Bytes">Its length.</param>
-/// <param name="Sha256">The SHA-256 hash of its content, in hexadecimal.</param>
 public sealed record BackupFile(string Name, long Bytes, string Sha256);
 
 /// <summary>The file <c>manifest.json</c>, which describes a backup and is written last.</summary>
 public sealed record BackupManifest
 {
-    /// <summary>The name of the file.</summary>
     public const string FileName = "manifest.json";
 
     /// <summary>The store format that this version writes. It reads lower formats and rejects higher ones.</summary>
@@ -25,16 +21,13 @@ public sealed record BackupManifest
         WriteIndented = true, PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
     };
 
-    /// <summary>The version of the format.</summary>
     public int Format { get; init; } = PresentFormat;
 
-    /// <summary>The node.</summary>
     public required string Node { get; init; }
 
     /// <summary>The runtime that the node's folder belongs to: "akka" or "embedded".</summary>
     public required string Runtime { get; init; }
 
-    /// <summary>The cluster's id.</summary>
     public required string Cluster { get; init; }
 
     /// <summary>The id of the store that was backed up; null in manifests written before version 0.4.0.</summary>
@@ -61,7 +54,6 @@ public sealed record BackupManifest
     /// <summary>The number of hints for other nodes.</summary>
     public required long Hints { get; init; }
 
-    /// <summary>The files.</summary>
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
     /// <summary>Creates the manifest for the files in a directory.</summary>

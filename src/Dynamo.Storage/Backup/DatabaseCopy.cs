@@ -12,11 +12,6 @@ internal static class DatabaseCopy
 {
     private const int StepPages = 64;
 
-    /// <param name="source">The database.</param>
-    /// <param name="target">The file to be written; it must not exist.</param>
-    /// <param name="bytesPerSecond">The maximum copy rate, 1 or more.</param>
-    /// <param name="progress">Receives the bytes copied and the total bytes.</param>
-    /// <param name="cancel">Cancels the copy, leaving an unusable target.</param>
     /// <exception cref="SqliteFailure">It cannot be read or written.</exception>
     public static void Run(string source, string target, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
     {

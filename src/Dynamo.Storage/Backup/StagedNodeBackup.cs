@@ -66,9 +66,6 @@ internal sealed class StagedNodeBackup : IDisposable
     }
 
     /// <summary>Checks the downloaded database and writes its manifest. The previous backup is not touched.</summary>
-    /// <param name="bytes">The length of the database.</param>
-    /// <param name="mark">The node and cluster that it belongs to.</param>
-    /// <param name="runtime">The runtime of the node's data directory.</param>
     /// <exception cref="IOException">The database cannot be written, or is damaged.</exception>
     public BackupManifest Finish(long bytes, BackupMark mark, string runtime)
     {

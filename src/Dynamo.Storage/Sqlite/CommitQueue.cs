@@ -168,12 +168,7 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
 }
 
 /// <summary>A queued write. A barrier or rejected write has no changes and the previous write's number.</summary>
-/// <param name="Number">The sequence number.</param>
-/// <param name="Changes">The changes.</param>
-/// <param name="Bytes">The size of its values in bytes.</param>
-/// <param name="Done">The completion callback.</param>
-/// <param name="Rejection">The reason why it is rejected, or null.</param>
-/// <param name="Failures">The number of failed transactions when it was queued.</param>
+/// <remarks><c>Failures</c> is the number of transactions that had failed when the write was queued.</remarks>
 internal readonly record struct QueuedWrite(
     long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Rejection, long Failures)
 {

@@ -41,7 +41,6 @@ internal class Connection : IDisposable
 
     public sqlite3 Handle { get; }
 
-    /// <summary>Whether a transaction is open.</summary>
     public bool InTransaction => raw.sqlite3_get_autocommit(Handle) == 0;
 
     /// <summary>Prepares a statement that is disposed with the connection.</summary>

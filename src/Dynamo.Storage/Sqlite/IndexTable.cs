@@ -78,7 +78,6 @@ internal sealed class IndexTable(Connection connection)
         }
     }
 
-    /// <summary>Removes a row.</summary>
     public void Remove(OrphanedTerm row) =>
         DeleteTerm.Bind(1, row.Field).Bind(2, row.Place.Term.Span).Bind(3, row.Place.Name.Span).Bind(4, row.Partition).Run();
 
@@ -134,10 +133,7 @@ internal sealed class IndexTable(Connection connection)
 }
 
 /// <summary>An orphaned index row: its record is missing or lacks the term.</summary>
-/// <param name="Bucket">The bucket that it was found in.</param>
-/// <param name="Field">The field's id.</param>
-/// <param name="Place">Its term and key.</param>
-/// <param name="Partition">Its partition.</param>
+/// <remarks><c>Place</c> is the term and key; <c>Field</c> is the field's id.</remarks>
 internal sealed record OrphanedTerm(byte[] Bucket, long Field, IndexPlace Place, long Partition);
 
 /// <summary>The effect of uncommitted writes on a range of the index.</summary>

@@ -13,7 +13,6 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
-    /// <summary>The secondary index.</summary>
     public IndexTable Index => field ??= new IndexTable(this);
 
     /// <summary>Reads a record.</summary>

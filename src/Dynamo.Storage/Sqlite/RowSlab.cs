@@ -164,7 +164,6 @@ internal sealed class RowSlab(int capacity)
 
     private int BodyOffset(int offset) => offset + HeaderBytes + HeaderAt(offset).BucketBytes + HeaderAt(offset).NameBytes;
 
-    /// <summary>The row header.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Header
     {

@@ -91,7 +91,6 @@ public sealed record SqliteOptions
     internal Action<sqlite3>? BeforeCheckpoint { get; init; }
 
     /// <summary>Returns a node's default <see cref="RowCacheBytes"/>: 1/16 of memory, from 16 MiB to 1 GiB.</summary>
-    /// <param name="memoryBytes">The memory available to the process.</param>
     public static long RowCacheFor(long memoryBytes) => Math.Clamp(memoryBytes / 16, MinRowCache, MaxRowCache);
 
     /// <summary>Returns an error message for each invalid setting.</summary>

@@ -4,11 +4,8 @@ namespace Dynamo.Core;
 /// <remarks>
 /// The coordinator passes it each input and then calls <see cref="Advance"/>, which returns the client's outcome once
 /// it is known. The request may stay in flight after that, for read repair or to store hints.
+/// A null timeout selects the node's default. The operation name appears in metrics and traces.
 /// </remarks>
-/// <param name="node">The coordinating node.</param>
-/// <param name="origin">The origin of the request.</param>
-/// <param name="operation">The operation's name in metrics and traces.</param>
-/// <param name="timeout">The timeout, or null for the node's default.</param>
 internal abstract class InFlightRequest(CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout)
 {
     // A CRDT may have many rows to read, so its replica timeout is longer.

@@ -330,11 +330,7 @@ internal abstract class InFlightWrite(
 }
 
 /// <summary>A put, a delete with a context, or an increment.</summary>
-/// <param name="node">The coordinating node.</param>
-/// <param name="origin">The origin of the request.</param>
-/// <param name="operation">The operation's name in metrics and traces.</param>
-/// <param name="put">The write.</param>
-/// <param name="delta">The amount to add to a counter, or null for other writes.</param>
+/// <remarks><paramref name="delta"/> is the amount to add to a counter, or null for other writes.</remarks>
 internal sealed class InFlightPut(CoordinatingNode node, RequestOrigin origin, string operation, PutRequest put, long? delta = null)
     : InFlightWrite(node, origin, operation, put.Options.Timeout, delta)
 {
