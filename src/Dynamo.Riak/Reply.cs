@@ -24,7 +24,6 @@ internal readonly record struct Reply(byte Code, IMessage? Message = null)
     /// <inheritdoc cref="MissingField"/>
     public static string MissingFieldMessage(string field) => $"The message has no {field}.";
 
-    /// <summary>Creates the error for a quorum that exceeds n_val.</summary>
     public static Reply NValViolation(int n) => Error($"{{n_val_violation,{n}}}");
 
     /// <summary>Maps an unsuccessful outcome to an error response.</summary>

@@ -24,7 +24,6 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
     /// <summary>The sequence number of the last acknowledged event.</summary>
     public long Acknowledged { get; private set; }
 
-    /// <summary>The sizes of the events.</summary>
     public JournalSegments Segments { get; } = new();
 
     /// <summary>True if an idle writer should call <see cref="Confirm"/>.</summary>

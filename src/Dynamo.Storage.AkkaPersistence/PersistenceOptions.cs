@@ -11,7 +11,6 @@ internal sealed record PersistenceOptions
     /// <summary>The node and its cluster. A journal written by another owner is rejected.</summary>
     public required string Owner { get; init; }
 
-    /// <summary>The persistence id of the node's journal.</summary>
     public required string PersistenceId { get; init; }
 
     /// <summary>The node's configuration, from which <c>akka.persistence</c> selects the plugins.</summary>
@@ -29,6 +28,5 @@ internal sealed record PersistenceOptions
     /// <summary>The time after opening before the journal may be truncated; see <see cref="Journal"/>.</summary>
     public TimeSpan TakeoverGrace { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The data directory.</summary>
     public string Folder => Storage.Folder;
 }

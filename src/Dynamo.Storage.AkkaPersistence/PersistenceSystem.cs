@@ -81,7 +81,6 @@ internal sealed class PersistenceSystem : IDisposable
 
     public IActorRef Journal { get; }
 
-    /// <summary>The snapshot store plugin.</summary>
     public IActorRef Snapshots { get; }
 
     /// <summary>The size of the SQLite files in bytes; 0 when a database server stores the data.</summary>

@@ -73,7 +73,6 @@ internal sealed class JournalSegments
     /// <summary>The bytes of all events added so far, including their overhead. May be read from any thread.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Records an event.</summary>
     public void Add(long sequenceNr, int bytes)
     {
         Volatile.Write(ref _bytes, _bytes + bytes + EventOverhead);

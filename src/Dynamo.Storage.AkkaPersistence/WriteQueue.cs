@@ -7,7 +7,6 @@ namespace Dynamo.Storage;
 /// <param name="Done">Receives the result.</param>
 internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<WriteResult> Done)
 {
-    /// <summary>The size of its values in bytes.</summary>
     public long Bytes { get; init; }
 
     /// <summary>The reason it was rejected, or null. It stays in the queue so that results keep their order.</summary>

@@ -13,7 +13,6 @@ namespace Dynamo.Storage;
 /// </remarks>
 public static class FormerJournal
 {
-    /// <summary>The name of its file in a data folder.</summary>
     public const string FileName = "journal.db";
 
     /// <summary>Imports a directory's journal into the store, and deletes it once the import is durable.</summary>

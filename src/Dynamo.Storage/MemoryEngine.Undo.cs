@@ -3,6 +3,8 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 // Support for engines that keep their state here and must roll back writes that fail to become durable.
+// Besides records and hints, a store holds named metadata entries (PutCell) and one lease per partition, which
+// reserves a range of dot counters (PutLease). A hint's Stamp is its version number.
 public sealed partial class MemoryEngine
 {
     /// <summary>The number of records, and of tombstones among them.</summary>
@@ -14,9 +16,7 @@ public sealed partial class MemoryEngine
         }
     }
 
-    /// <summary>Applies changes atomically.</summary>
-    /// <param name="changes">The changes.</param>
-    /// <param name="undo">Receives what each change replaced; null if they will not be reverted.</param>
+    /// <summary>Applies changes atomically, adding their inverses to <paramref name="undo"/> unless it is null.</summary>
     internal void Apply(IReadOnlyList<StoreChange> changes, List<Undo>? undo)
     {
         lock (_lock)
@@ -38,7 +38,7 @@ public sealed partial class MemoryEngine
             {
                 if (inverse is not null) Apply(inverse);
                 else if (change is StoreChange.PutLease lease) _leases.Remove(lease.Partition);
-                else if (change is StoreChange.PutCell cell) _cells.Remove(cell.Name);
+                else if (change is StoreChange.PutCell entry) _metadata.Remove(entry.Name);
             }
         }
     }
@@ -50,7 +50,7 @@ public sealed partial class MemoryEngine
         {
             return
             [
-                .. _cells.Select(static cell => new StoreChange.PutCell(cell.Key, cell.Value)),
+                .. _metadata.Select(static entry => new StoreChange.PutCell(entry.Key, entry.Value)),
                 .. _leases.Select(static lease => new StoreChange.PutLease(lease.Key, lease.Value)),
             ];
         }
@@ -66,7 +66,7 @@ public sealed partial class MemoryEngine
             StoreChange.RemoveHint remove => HintAt(remove.Owner, remove.Key, remove.Stamp),
             StoreChange.PutLease put when _leases.TryGetValue(put.Partition, out var lease) =>
                 put with { Lease = lease },
-            StoreChange.PutCell put when _cells.TryGetValue(put.Name, out var bytes) => put with { Bytes = bytes },
+            StoreChange.PutCell put when _metadata.TryGetValue(put.Name, out var bytes) => put with { Bytes = bytes },
             _ => null,
         };
 
@@ -74,9 +74,9 @@ public sealed partial class MemoryEngine
             ? new StoreChange.PutRecord(partition, key, stored)
             : new StoreChange.RemoveRecord(partition, key);
 
-        StoreChange HintAt(NodeId owner, Key key, ulong stamp) => ReadHint(owner, key) is { } hint
+        StoreChange HintAt(NodeId owner, Key key, ulong hintVersion) => ReadHint(owner, key) is { } hint
             ? new StoreChange.PutHint(hint)
-            : new StoreChange.RemoveHint(owner, key, stamp);
+            : new StoreChange.RemoveHint(owner, key, hintVersion);
     }
 
     /// <summary>An applied change and its inverse, which is null if the change created a lease or metadata entry.</summary>

@@ -16,7 +16,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     private Partition?[] _records = [];
     private readonly SortedDictionary<NodeId, SortedKeyTable<Hint>> _hints = [];
     private readonly Dictionary<PartitionId, GenerationLease> _leases = [];
-    private readonly Dictionary<string, ReadOnlyMemory<byte>> _cells = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ReadOnlyMemory<byte>> _metadata = new(StringComparer.Ordinal);
     private readonly MemoryIndex _index = new();
     private readonly WireWriter _scratch = new();
     private long _recordCount, _tombstones;
@@ -200,7 +200,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     public ReadOnlyMemory<byte>? Cell(string name)
     {
         // A plain null would be converted implicitly, through byte[], to an empty ReadOnlyMemory.
-        lock (_lock) return _cells.TryGetValue(name, out var bytes) ? bytes : new ReadOnlyMemory<byte>?();
+        lock (_lock) return _metadata.TryGetValue(name, out var bytes) ? bytes : new ReadOnlyMemory<byte>?();
     }
 
     /// <inheritdoc/>
@@ -219,7 +219,7 @@ public sealed partial class MemoryEngine : IStorageEngine
             _hints.Clear();
             _hintOwners = 0;
             _leases.Clear();
-            _cells.Clear();
+            _metadata.Clear();
             _index.Clear();
             (_recordCount, _tombstones) = (0, 0);
         }
@@ -263,7 +263,7 @@ public sealed partial class MemoryEngine : IStorageEngine
                 _leases[put.Partition] = put.Lease;
                 break;
             case StoreChange.PutCell put:
-                _cells[put.Name] = put.Bytes;
+                _metadata[put.Name] = put.Bytes;
                 break;
             default:
                 throw new System.Diagnostics.UnreachableException($"Unknown change {change.GetType().Name}.");

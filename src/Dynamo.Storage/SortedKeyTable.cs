@@ -18,7 +18,6 @@ internal sealed class SortedKeyTable<T>
 
     public bool TryGet(Key key, [MaybeNullWhen(false)] out T item) => _items.TryGetValue(key, out item);
 
-    /// <summary>Adds or replaces an item.</summary>
     public void Put(Key key, T item)
     {
         ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_items, key, out var exists);

@@ -10,7 +10,9 @@ public static class EventNames
     public const string NodeStopped = "node_stopped";
     public const string NodeReachable = "node_reachable";
     public const string NodeUnreachable = "node_unreachable";
+    /// <summary>Clock skew exceeds the limit.</summary>
     public const string ClockOff = "clock_off";
+    /// <summary>Clock skew is within the limit again.</summary>
     public const string ClockRight = "clock_right";
     public const string NodeMoved = "node_moved";
     public const string StoreFailed = "store_failed";
@@ -18,30 +20,41 @@ public static class EventNames
     public const string StoreEngineChanged = "store_engine_changed";
     public const string HintsRefused = "hints_refused";
     public const string RecordDamaged = "record_damaged";
+    /// <summary>A corrupt record was replaced by an intact copy.</summary>
     public const string RecordMended = "record_mended";
+    /// <summary>A secondary index was repaired.</summary>
     public const string IndexMended = "index_mended";
     public const string ManySiblings = "many_siblings";
     public const string RequestsRejected = "requests_rejected";
     public const string ChangeCommitted = "change_committed";
     public const string ChangeSettled = "change_settled";
+    /// <summary>The cluster has switched to a higher protocol level.</summary>
     public const string FormatBegun = "format_begun";
+    /// <summary>A joining node is not running, or its version is too old.</summary>
     public const string NotLetIn = "not_let_in";
     public const string TransfersDone = "transfers_done";
     public const string RepairEnded = "repair_ended";
+    /// <summary>The node is rejoining with an empty store.</summary>
     public const string StartsOver = "starts_over";
+    /// <summary>The nodes have formed two disjoint Akka clusters.</summary>
     public const string IslandDetected = "island_detected";
+    /// <summary>This node reconnects to a peer that is not receiving its messages.</summary>
     public const string LinkRenewed = "link_renewed";
     public const string LinkDetour = "link_detour";
     public const string LinkNotMade = "link_not_made";
     public const string LinkedClusterAway = "linked_cluster_away";
     public const string LinkedClusterBack = "linked_cluster_back";
     public const string InputRefused = "input_refused";
+    /// <summary>A peer rejects this node's messages.</summary>
     public const string NotListenedTo = "not_listened_to";
     public const string NotAccepted = "not_accepted";
     public const string ConnectionsRefused = "connections_refused";
     public const string WrongAddress = "wrong_address";
+    /// <summary>The node listens on a non-loopback address without TLS or without a token.</summary>
     public const string Exposed = "exposed";
+    /// <summary>A changed token, certificate or cluster key file was reloaded.</summary>
     public const string SecretTaken = "secret_taken";
+    /// <summary>A changed token, certificate or cluster key file is invalid and was not loaded.</summary>
     public const string SecretRefused = "secret_refused";
     public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";

@@ -17,7 +17,7 @@ public sealed partial record NodeReading
     /// <summary>Counters since the process started, by their names in <see cref="CounterNames"/>.</summary>
     public required ImmutableSortedDictionary<string, long> Counters { get; init; }
 
-    /// <summary>Client request latencies, by operation and outcome.</summary>
+    /// <summary>Latency histograms of client requests (how long they took), by operation and outcome.</summary>
     public ImmutableArray<RequestTimes> Took { get; init; } = [];
 
     /// <summary>The histogram of live versions (siblings) per get.</summary>
@@ -32,13 +32,13 @@ public sealed partial record NodeReading
     /// <summary>The number of requests being coordinated.</summary>
     public int RequestsInFlight { get; init; }
 
-    /// <summary>Counts of the messages sent to peer nodes.</summary>
+    /// <summary>The number of messages and frames sent to this cluster's other nodes.</summary>
     public LinkCounts Link { get; init; }
 
-    /// <summary>The progress of this node's share of cross-cluster replication; null without a link.</summary>
+    /// <summary>This node's progress in replicating to a remote cluster; null if none is configured.</summary>
     public LinkProgress? Linked { get; init; }
 
-    /// <summary>The replication lag: the time for which the remote cluster has been missing writes.</summary>
+    /// <summary>The cross-cluster replication lag: how long the remote cluster has been missing writes.</summary>
     public TimeSpan LinkedBehind { get; init; }
 
     /// <summary>The number of partition transfers that the current ring change still requires.</summary>
@@ -50,7 +50,7 @@ public sealed partial record NodeReading
     /// <summary>The store's error message; null while it is healthy.</summary>
     public string? StorageError { get; init; }
 
-    /// <summary>Counts of the store's contents.</summary>
+    /// <summary>The number of records, tombstones and non-empty partitions in the local store.</summary>
     public StoreCounts Held { get; init; }
 
     /// <summary>The store's performance metrics.</summary>
@@ -90,8 +90,8 @@ public sealed partial record NodeReading
     public HistogramSnapshot TimesOf(params ReadOnlySpan<string> operations)
     {
         var all = HistogramSnapshot.Empty(Histogram.Seconds);
-        foreach (var times in Took)
-            if (operations.Contains(times.Operation)) all = all.Plus(times.Seconds);
+        foreach (var latency in Took)
+            if (operations.Contains(latency.Operation)) all = all.Plus(latency.Seconds);
         return all;
     }
 
@@ -99,8 +99,8 @@ public sealed partial record NodeReading
     public long CountOf(string outcome, params ReadOnlySpan<string> operations)
     {
         var count = 0L;
-        foreach (var times in Took)
-            if (times.Outcome == outcome && operations.Contains(times.Operation)) count += times.Seconds.Count;
+        foreach (var latency in Took)
+            if (latency.Outcome == outcome && operations.Contains(latency.Operation)) count += latency.Seconds.Count;
         return count;
     }
 }

@@ -41,9 +41,6 @@ public sealed class ReplicaTrees(
     // One failed scan may be transient. After two in a row, exchanges are told to give up instead of to wait.
     private const int MaxFailedScans = 2;
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(10);
-    private readonly PartitionId _partition = partition;
-    private readonly INodeStore _store = store;
-    private readonly NodeSettings _settings = settings;
     private readonly Action<Key, Record, Instant> _onRowScanned = seen;
     private readonly Dictionary<int, MerkleTree> _trees = [];
     private readonly Queue<Listing> _listings = new();
@@ -74,7 +71,6 @@ public sealed class ReplicaTrees(
     /// <summary>Whether a scan has visited every row since startup.</summary>
     public bool HasScanned { get; private set; }
 
-    /// <summary>Whether a build is in progress.</summary>
     public bool IsBuilding => _state == State.Building;
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
@@ -94,7 +90,7 @@ public sealed class ReplicaTrees(
     {
         try
         {
-            return _store.ScanKeys(_partition, bucket, null, 1).Count > 0 || _store.ScanKeys(_partition, DataBucket.Of(bucket), null, 1).Count > 0;
+            return store.ScanKeys(partition, bucket, null, 1).Count > 0 || store.ScanKeys(partition, DataBucket.Of(bucket), null, 1).Count > 0;
         }
         catch (StoreFailedException)
         {
@@ -167,7 +163,7 @@ public sealed class ReplicaTrees(
         {
             if (_listings.TryPeek(out var listing)) Scan(listing, effects);
             else Build(now, effects);
-            if (_view is not null) DiscardedRows.Report(_view.Self, _store, effects);
+            if (_view is not null) DiscardedRows.Report(_view.Self, store, effects);
         }
         catch (StoreFailedException fault)
         {
@@ -219,7 +215,7 @@ public sealed class ReplicaTrees(
     {
         try
         {
-            return _store.ScanKeys(_partition, null, null, 1).Count == 0;
+            return store.ScanKeys(partition, null, null, 1).Count == 0;
         }
         catch (StoreFailedException)
         {
@@ -231,7 +227,7 @@ public sealed class ReplicaTrees(
     private void Build(Instant now, Effects effects)
     {
         // Corrupt rows are omitted, so that an exchange restores them from another owner.
-        var page = _isVerifying ? _store.Scan(_partition, _cursor, ScanRows) : _store.ScanOutlines(_partition, _cursor, ScanRows);
+        var page = _isVerifying ? store.Scan(partition, _cursor, ScanRows) : store.ScanOutlines(partition, _cursor, ScanRows);
         // Check them all again, in case one was a transient read error.
         if (_isVerifying && _cursor is null) _corrupt.Clear();
         if (_isVerifying) FindCorrupt(page, effects);
@@ -254,8 +250,8 @@ public sealed class ReplicaTrees(
         _state = State.Ready;
         _failedScans = 0;
         // A random first delay staggers the partitions, and eventually verifies all even if the node restarts often.
-        if (_isVerifying) _verifyAt = now + _settings.TreeExpiry;
-        else if (_verifyAt == Instant.Never) _verifyAt = now + (_settings.TreeExpiry * Jitter(now));
+        if (_isVerifying) _verifyAt = now + settings.TreeExpiry;
+        else if (_verifyAt == Instant.Never) _verifyAt = now + (settings.TreeExpiry * Jitter(now));
         _isVerifying = false;
         HasScanned = true;
         if (_isRebuildQueued) Renew(now);
@@ -267,12 +263,12 @@ public sealed class ReplicaTrees(
         var intact = 0;
         for (var cursor = _cursor; ;)
         {
-            var metadata = _store.ScanOutlines(_partition, cursor, ScanRows);
+            var metadata = store.ScanOutlines(partition, cursor, ScanRows);
             foreach (var (key, _) in metadata)
             {
                 if (intact < page.Count && page[intact].Key.Equals(key)) intact++;
                 else if (page.Count > 0 && intact == page.Count) return;
-                else if (_corrupt.Count < MaxCorruptKeys && _corrupt.Add(key)) effects.Observe(new Observation.CorruptRecord(_partition, key));
+                else if (_corrupt.Count < MaxCorruptKeys && _corrupt.Add(key)) effects.Observe(new Observation.CorruptRecord(partition, key));
             }
 
             if (metadata.Count == 0) return;
@@ -281,12 +277,12 @@ public sealed class ReplicaTrees(
     }
 
     // A pseudo-random number in [0, 1).
-    private double Jitter(Instant now) => (VersionsHash.Mix((ulong)now.Microseconds ^ ((ulong)_partition.Index << 48)) >> 11) * (1.0 / (1UL << 53));
+    private double Jitter(Instant now) => (VersionsHash.Mix((ulong)now.Microseconds ^ ((ulong)partition.Index << 48)) >> 11) * (1.0 / (1UL << 53));
 
     private void Scan(Listing listing, Effects effects)
     {
         var request = listing.Request;
-        var page = _store.ScanOutlines(_partition, listing.Cursor, ScanRows);
+        var page = store.ScanOutlines(partition, listing.Cursor, ScanRows);
         foreach (var (key, stored) in page)
         {
             listing.Cursor = key;

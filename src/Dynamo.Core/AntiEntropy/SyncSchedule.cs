@@ -8,8 +8,6 @@ namespace Dynamo.Core;
 /// </remarks>
 public sealed class SyncSchedule(NodeSettings settings, Prng random)
 {
-    private readonly NodeSettings _settings = settings;
-    private readonly Prng _random = random;
     private readonly SortedSet<(Instant Due, SyncPair Pair)> _urgent = [];
     private readonly Dictionary<SyncPair, Instant> _dueOf = [];
     private List<SyncPair> _pairs = [];
@@ -21,7 +19,6 @@ public sealed class SyncSchedule(NodeSettings settings, Prng random)
     /// <summary>The number of pairs in a round.</summary>
     public int Pairs => _pairs.Count;
 
-    /// <summary>The number of urgent pairs.</summary>
     public int Urgent => _urgent.Count;
 
     /// <summary>The end of the pause that follows the last exchange.</summary>
@@ -45,14 +42,14 @@ public sealed class SyncSchedule(NodeSettings settings, Prng random)
             (_ring, _nVals) = (view.Ring, view.Buckets.NVals);
             _pairs = SyncPair.Of(view);
             // Nodes that start together should not all begin with the same partition.
-            _next = _pairs.Count == 0 ? 0 : _random.Below(_pairs.Count);
+            _next = _pairs.Count == 0 ? 0 : random.Below(_pairs.Count);
             if (_nextRegularAt == Instant.Never) ScheduleNextRegular(now);
             // TransferList reschedules those that a ring change still requires.
             foreach (var gone in _dueOf.Keys.Except(_pairs).ToList()) RemoveUrgent(gone);
         }
 
-        if (_settings.SyncEvery == TimeSpan.Zero) return;
-        var due = now + _settings.SyncAfterReturn;
+        if (settings.SyncEvery == TimeSpan.Zero) return;
+        var due = now + settings.SyncAfterReturn;
         foreach (var pair in _pairs)
             if (view.IsReachable(pair.Peer) && before?.IsReachable(pair.Peer) != true) Hurry(pair, due);
     }
@@ -105,11 +102,11 @@ public sealed class SyncSchedule(NodeSettings settings, Prng random)
     /// of them, so the pause is ten times shorter.
     /// </param>
     public void Pause(Instant now, double share, bool hasFoundNothing) =>
-        NotBefore = now + (_settings.SyncPause / (hasFoundNothing ? share * 10 : share));
+        NotBefore = now + (settings.SyncPause / (hasFoundNothing ? share * 10 : share));
 
-    private void ScheduleNextRegular(Instant now) => _nextRegularAt = _settings.SyncEvery == TimeSpan.Zero || _pairs.Count == 0
+    private void ScheduleNextRegular(Instant now) => _nextRegularAt = settings.SyncEvery == TimeSpan.Zero || _pairs.Count == 0
         ? Instant.Never
-        : now + TimeSpan.FromTicks(Math.Max(_settings.SyncEvery.Ticks / _pairs.Count, TimeSpan.TicksPerMillisecond));
+        : now + TimeSpan.FromTicks(Math.Max(settings.SyncEvery.Ticks / _pairs.Count, TimeSpan.TicksPerMillisecond));
 
     private void RemoveUrgent(SyncPair pair)
     {

@@ -70,7 +70,6 @@ public sealed class Coordinator : INodeMachine
         _node.Contexts = _remoteCodec is { } remote ? contexts.AlsoAccepting(remote) : contexts;
     }
 
-    /// <summary>Handles a new cluster view.</summary>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         _node.View = view;

@@ -21,13 +21,8 @@ public sealed class PutForwarder(
     RequestId id, PutRequest request, int needed, IEnumerable<NodeId> candidates,
     Instant now, TimeSpan timeout, TimeSpan acceptTimeout, long? increment = null)
 {
-    private readonly RequestId _id = id;
-    private readonly PutRequest _request = request;
-    private readonly int _needed = needed;
     private readonly Queue<NodeId> _candidates = new(candidates);
     private readonly Instant _deadline = now + timeout;
-    private readonly TimeSpan _acceptTimeout = acceptTimeout;
-    private readonly long? _increment = increment;
     private Instant _acceptDeadline = Instant.Never;
     private NodeId _current;
     private ForwardState _state = ForwardState.Offered;
@@ -78,7 +73,7 @@ public sealed class PutForwarder(
     /// <summary>Sends the increment, at most once, if the ticket comes from the current candidate.</summary>
     public void OnTicket(NodeId from, ulong ticket, Instant now, Effects effects)
     {
-        if (_state != ForwardState.Offered || _increment is null || from != _current || now >= _deadline) return;
+        if (_state != ForwardState.Offered || increment is null || from != _current || now >= _deadline) return;
         _state = ForwardState.IncrementSent;
         _acceptDeadline = Instant.Never;
         effects.Send(from, Increment(ticket, now));
@@ -112,8 +107,8 @@ public sealed class PutForwarder(
     public void OnTime(Instant now, Effects effects)
     {
         if (_state == ForwardState.Finished) return;
-        var mayTakeEffect = _increment is null ? Asked.Count > 0 : _state == ForwardState.IncrementSent;
-        if (now >= _deadline) Finish(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: mayTakeEffect));
+        var mayTakeEffect = increment is null ? Asked.Count > 0 : _state == ForwardState.IncrementSent;
+        if (now >= _deadline) Finish(new TimedOut(QuorumKind.W, needed, 0, MayTakeEffect: mayTakeEffect));
         else if (now >= _acceptDeadline) TryNext(now, effects);
     }
 
@@ -130,16 +125,16 @@ public sealed class PutForwarder(
 
         _state = ForwardState.Offered;
         Asked.Add(_current);
-        _acceptDeadline = now + _acceptTimeout;
-        effects.Observe(new Observation.Forwarded(_id, _current));
+        _acceptDeadline = now + acceptTimeout;
+        effects.Observe(new Observation.Forwarded(id, _current));
         effects.Send(
-            _current, _increment is null ? new ForwardPut(_id, _request, _deadline - now) : Increment(ticket: 0, now));
+            _current, increment is null ? new ForwardPut(id, request, _deadline - now) : Increment(ticket: 0, now));
     }
 
     private void Finish(Outcome outcome) => (_state, Outcome) = (ForwardState.Finished, outcome);
 
     private ForwardIncrement Increment(ulong ticket, Instant now) =>
-        new(_id, ticket, new IncrementRequest(_request.Key, _increment!.Value, _request.Options) { Update = _request.Value }, _deadline - now);
+        new(id, ticket, new IncrementRequest(request.Key, increment!.Value, request.Options) { Update = request.Value }, _deadline - now);
 }
 
 /// <summary>The single-use tickets that other nodes need in order to forward an increment to this process.</summary>

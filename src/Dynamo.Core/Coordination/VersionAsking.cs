@@ -14,9 +14,7 @@ public sealed class VersionAsking(
     VersionAsk ask, int needed, IEnumerable<NodeId> candidates, Instant deadline, TimeSpan patience)
 {
     private readonly VersionAsk _request = ask;
-    private readonly int _needed = needed;
     private readonly Queue<NodeId> _candidates = new(candidates);
-    private readonly Instant _deadline = deadline;
     private readonly TimeSpan _candidateTimeout = patience;
     private Instant _candidateDeadline = Instant.Never;
     private NodeId _current;
@@ -52,7 +50,7 @@ public sealed class VersionAsking(
     public List<NodeId> Asked { get; } = [];
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
-    public Instant Deadline => IsFinished ? Instant.Never : Instant.Min(_candidateDeadline, _deadline);
+    public Instant Deadline => IsFinished ? Instant.Never : Instant.Min(_candidateDeadline, deadline);
 
     private bool IsFinished => _state is DotRequestState.Issued or DotRequestState.Failed;
 
@@ -91,7 +89,7 @@ public sealed class VersionAsking(
     public void OnTime(Instant now, Effects effects)
     {
         if (IsFinished) return;
-        if (now >= _deadline) Fail(new TimedOut(QuorumKind.W, _needed, 0, MayTakeEffect: false));
+        if (now >= deadline) Fail(new TimedOut(QuorumKind.W, needed, 0, MayTakeEffect: false));
         else if (now >= _candidateDeadline) TryNext(now, effects);
     }
 

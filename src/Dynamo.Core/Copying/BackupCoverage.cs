@@ -44,7 +44,6 @@ internal sealed class BackupCoverage
 
     public int Partitions => _backups[0].Marks.Length;
 
-    /// <summary>The members that have no backup.</summary>
     public IEnumerable<NodeId> Absent => _members.Except(_backups.Select(static backup => backup.Node));
 
     /// <summary>Returns the number of partitions in which a backup is stale.</summary>

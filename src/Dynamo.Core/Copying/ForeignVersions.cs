@@ -22,7 +22,6 @@ internal sealed class ForeignVersions(string source, ulong stamp)
     /// <summary>The dot for tombstones of keys that the source no longer has.</summary>
     public Dot TombstoneDot => new(_source, stamp);
 
-    /// <summary>Returns the record of a set of siblings.</summary>
     public static Record Of(IEnumerable<(string Tag, long Timestamp, Value Value)> values)
     {
         // Siblings with the same vtag are one version.

@@ -55,7 +55,6 @@ internal sealed class DataRows : IEquatable<DataRows>
         return true;
     }
 
-    /// <summary>Returns the record at a path, or null.</summary>
     public Record? Find(ReadOnlySpan<byte> path)
     {
         var (low, high) = (0, Items.Length - 1);

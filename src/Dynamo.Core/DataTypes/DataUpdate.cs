@@ -26,7 +26,6 @@ public sealed class DataUpdate
     /// <summary>The root path of the CRDT.</summary>
     public DataPath Root { get; }
 
-    /// <summary>The number of changes.</summary>
     public int Count => _order.Count;
 
     internal IEnumerable<DataChange> Changes => _order.Select(path => _changes[path]);

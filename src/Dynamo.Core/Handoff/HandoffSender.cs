@@ -24,7 +24,6 @@ public sealed class HandoffSender(
 
     // The longest time for which the removal of a delivered hint is delayed for batching.
     private static readonly TimeSpan MaxRemovalDelay = TimeSpan.FromMilliseconds(200);
-    private readonly INodeStore _store = store;
     private readonly NodeSettings _settings = settings;
     private readonly Dictionary<ulong, Sent> _inFlight = [];
     private readonly List<ulong> _delivered = [];
@@ -183,9 +182,9 @@ public sealed class HandoffSender(
     {
         // Read at most one second ahead, because hints may be updated before they are sent.
         var limit = Math.Min(_settings.HandoffWindow - _inFlight.Count, _settings.HandoffPerSecond);
-        if (!HasCapacity || _store.HintCount(Owner) <= _inFlight.Count) return;
-        var hints = _store.ScanHints(Owner, _cursor, limit);
-        if (hints.Count == 0 && _cursor is not null) hints = _store.ScanHints(Owner, _cursor = null, limit);
+        if (!HasCapacity || store.HintCount(Owner) <= _inFlight.Count) return;
+        var hints = store.ScanHints(Owner, _cursor, limit);
+        if (hints.Count == 0 && _cursor is not null) hints = store.ScanHints(Owner, _cursor = null, limit);
         if (hints.Count == 0) return;
         _cursor = hints[^1].Key;
         foreach (var hint in hints)
@@ -224,7 +223,7 @@ public sealed class HandoffSender(
 
     private Instant NextDeadline(Instant now)
     {
-        if (!_reachable || _store.HintCount(Owner) == 0) return _removeAt;
+        if (!_reachable || store.HintCount(Owner) == 0) return _removeAt;
         if (now < _notBefore) return Instant.Min(_notBefore, _removeAt);
         var next = Instant.Min(now + TimeSpan.FromSeconds(1), _removeAt);
         foreach (var sent in _inFlight.Values) next = Instant.Min(next, TimeoutOf(sent));

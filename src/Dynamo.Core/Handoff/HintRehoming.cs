@@ -4,10 +4,9 @@ namespace Dynamo.Core;
 
 /// <summary>The state machine that reassigns undeliverable hints after a node has left the cluster.</summary>
 /// <remarks>
-/// <code>
-///   on a member               hints for a former member   -> local hints for the current owners, or the own row
-///   on a node that has left   hints for unreachable nodes -> the first N reachable members, chosen as for a put
-/// </code>
+/// A member turns hints for a former member into local hints for the key's current owners. If it is an owner itself,
+/// it merges the hint into its own replica. A node that has left sends its hints for unreachable nodes to the first N
+/// reachable members, chosen as for a put.
 /// As in <see cref="HandoffSender"/>, a hint is sent only once it is durable locally. It is removed only when all of
 /// its new destinations have stored it durably.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.6 and 4.8.
@@ -23,9 +22,7 @@ public sealed class HintRehoming(
 
     // The hints due within this interval are moved as one batch.
     private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(25);
-    private readonly NodeSettings _settings = settings;
     private readonly Func<double> _share = share ?? (static () => 1);
-    private readonly INodeStore _store = store;
     private readonly SortedDictionary<ulong, PendingMove> _moving = [];
     private readonly SortedDictionary<ulong, PendingMove> _removing = [];
     private ImmutableArray<Hint> _page = [];
@@ -69,7 +66,7 @@ public sealed class HintRehoming(
             var batchSize = BatchSize;
             var page = ImmutableArray.CreateBuilder<Hint>();
             foreach (var owner in UndeliverableOwners())
-                page.AddRange(_store.ScanHints(owner, null, batchSize - Math.Min(batchSize, page.Count)));
+                page.AddRange(store.ScanHints(owner, null, batchSize - Math.Min(batchSize, page.Count)));
             _page = page.DrainToImmutable();
             _batchTimeoutAt = now + (CheckInterval * 10);
             _pageAt = now;
@@ -91,6 +88,7 @@ public sealed class HintRehoming(
         {
             var write = new WriteId(++_nextId);
             _removing.Add(write.Value, moving);
+            // Stamp is the version of the hint that was moved. A hint that has changed since then is kept.
             effects.Write(write, [new StoreChange.RemoveHint(moving.Hint.Owner, moving.Hint.Key, moving.Hint.Stamp)]);
         }
 
@@ -116,21 +114,22 @@ public sealed class HintRehoming(
         if (_removing.Remove(id.Value, out var moving) && result.Ok) effects.Observe(new Observation.HintDelivered(moving.Hint.Owner));
     }
 
-    private double PerSecond => Math.Max(1, _settings.HandoffPerSecond * _share());
+    private double PerSecond => Math.Max(1, settings.HandoffPerSecond * _share());
 
-    private int BatchSize => (int)Math.Clamp(PerSecond * BatchInterval.TotalSeconds, 1, _settings.HandoffWindow);
+    private int BatchSize => (int)Math.Clamp(PerSecond * BatchInterval.TotalSeconds, 1, settings.HandoffWindow);
 
     // The time per batch that keeps to the rate limit. At a low rate it exceeds BatchInterval.
     private TimeSpan BatchDuration => TimeSpan.FromSeconds(BatchSize / PerSecond);
 
-    // A member waits until the ring has settled. A node that has left does not wait.
+    // A member waits until no membership change is in progress (Other is the second ring during a change).
     private bool MayMove => _view is { SelfIndex: >= 0, Other: null } || HasLeft;
 
+    // This node is in no ring and accepts no more writes (IsSealed).
     private bool HasLeft => _view is { SelfIndex: < 0, Rings.IsSealed: true };
 
-    private IEnumerable<NodeId> UndeliverableOwners() => _store.HintOwners().Where(IsUndeliverable);
+    private IEnumerable<NodeId> UndeliverableOwners() => store.HintOwners().Where(IsUndeliverable);
 
-    // Hints for reachable members are left to HandoffSender.
+    // HandoffSender delivers all other hints. Everybody lists the members of the current and the pending ring.
     private bool IsUndeliverable(NodeId owner) => HasLeft ? !_view!.IsReachable(owner) : !_view!.Everybody.Contains(owner);
 
     private void Move(Hint hint, Effects effects)

@@ -16,8 +16,6 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
     ];
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private readonly ClusterView _view = view;
-    private readonly Func<RequestId> _nextId = nextId;
     private readonly SortedDictionary<int, List<ReapItem>> _items = [];
     private readonly SortedDictionary<int, ImmutableArray<ReapItem>> _guarded = [];
     private readonly SortedDictionary<ulong, PendingRequest> _pending = [];
@@ -88,12 +86,12 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
         {
             // Either cluster may have the newer version.
             var keys = new LinkKeys([.. vetoed.Select(item => new PartitionedKey(request.Partition, item.Key))]);
-            effects.Send(_view.Self, keys);
+            effects.Send(view.Self, keys);
             effects.Send(from, keys);
         }
-        else if (Stage == ReapStage.Agree && from != _view.Self)
+        else if (Stage == ReapStage.Agree && from != view.Self)
             foreach (var group in vetoed.GroupBy(static item => item.NVal))
-                effects.Send(_view.Self, new SyncKeys(
+                effects.Send(view.Self, new SyncKeys(
                     new SyncPair(request.Partition, group.Key, from), [.. group.Select(static item => item.Key)]));
 
         if (_pending.Count == 0) NextStage(now, effects);
@@ -110,14 +108,14 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
     private bool IsOwnersOnlyStage => Stage is ReapStage.Agree or ReapStage.Remove;
 
     // Includes the nodes of a linked cluster.
-    private IEnumerable<NodeId> Participants => _view.RemoteCluster is { } remote
-        ? [.. _view.Ring.Nodes, .. remote.Ring.Nodes] : _view.Ring.Nodes.ToArray();
+    private IEnumerable<NodeId> Participants => view.RemoteCluster is { } remote
+        ? [.. view.Ring.Nodes, .. remote.Ring.Nodes] : view.Ring.Nodes.ToArray();
 
     private bool Concerns(NodeId node, PartitionId partition, ReapItem item) =>
-        (!RemoteCluster.IsRemoteNode(node) || _view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsOwnersOnlyStage || IsOwner(node, partition, item));
+        (!RemoteCluster.IsRemoteNode(node) || view.PropertiesOf(item.Key.Bucket).Replicate) && (!IsOwnersOnlyStage || IsOwner(node, partition, item));
 
     private bool IsOwner(NodeId node, PartitionId partition, ReapItem item) =>
-        (RemoteCluster.IsRemoteNode(node) ? _view.RemoteCluster!.Ring : _view.Ring).PreferenceList(partition, item.NVal).Contains(node);
+        (RemoteCluster.IsRemoteNode(node) ? view.RemoteCluster!.Ring : view.Ring).PreferenceList(partition, item.NVal).Contains(node);
 
     private void AddRequest(NodeId node, PartitionId partition, ImmutableArray<ReapItem> items)
     {
@@ -128,7 +126,7 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
             if (_pending.Values.Any(request => request.Node == node)) return;
         }
 
-        var id = _nextId();
+        var id = nextId();
         _pending.Add(id.Value, new PendingRequest(node, partition, items));
     }
 
@@ -163,7 +161,7 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
         {
             case ReapStage.Guard:
                 _guardRunIds[replica] = reply.Run;
-                return !RemoteCluster.IsRemoteNode(request.Node) || (ulong)reply.Number == _view.RemoteCluster!.RingDigest;
+                return !RemoteCluster.IsRemoteNode(request.Node) || (ulong)reply.Number == view.RemoteCluster!.RingDigest;
             case ReapStage.Verify:
                 _terms[(request.Partition.Index, request.Node)] = (ulong)reply.Number;
                 return _guardRunIds.GetValueOrDefault(replica) == reply.Run;

@@ -63,7 +63,6 @@ public sealed class Reaper : INodeMachine
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view);
 
-    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view)
     {
         if (!ReferenceEquals(_view?.Ring, view.Ring))

@@ -248,7 +248,6 @@ public sealed record Hint(NodeId Owner, PartitionId Partition, Key Key, StoredRe
 /// <param name="Bytes">The size of the keys and records, excluding storage overhead.</param>
 public readonly record struct PartitionSize(long Keys, long Bytes)
 {
-    /// <summary>Adds two sizes.</summary>
     public static PartitionSize operator +(PartitionSize a, PartitionSize b) => new(a.Keys + b.Keys, a.Bytes + b.Bytes);
 }
 

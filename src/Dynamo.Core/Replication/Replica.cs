@@ -59,14 +59,12 @@ public sealed class Replica : INodeMachine
         }
     }
 
-    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view)
     {
         _node.View = view;
         _rows.Trees.OnView(view);
     }
 
-    /// <summary>Handles a message for this partition.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         RefreshView();

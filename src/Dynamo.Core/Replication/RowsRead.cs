@@ -47,7 +47,6 @@ internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDi
     /// <summary>Whether a corrupt row was omitted from the result.</summary>
     public bool IsDamaged { get; private set; }
 
-    /// <summary>The corrupt rows that the read found.</summary>
     public List<Key> Damaged { get; } = [];
 
     /// <summary>The number of rows read, excluding hints.</summary>

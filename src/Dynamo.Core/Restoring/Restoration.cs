@@ -58,7 +58,6 @@ public sealed class Restoration
         _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,
         IsOver ? "" : string.Join(", ", _pendingChecks.Values.Distinct()));
 
-    /// <summary>Applies a new cluster view.</summary>
     public void OnView(ClusterView view) => _view = view;
 
     /// <summary>Handles a response, which may be late or a duplicate. Returns false for unrelated messages.</summary>

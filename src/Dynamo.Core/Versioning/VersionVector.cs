@@ -88,7 +88,6 @@ public sealed class VersionVector : IEquatable<VersionVector>
         _ => CausalOrder.Concurrent,
     };
 
-    /// <summary>Returns the union of two vectors.</summary>
     public VersionVector Merge(VersionVector other)
     {
         if (Descends(other)) return this;

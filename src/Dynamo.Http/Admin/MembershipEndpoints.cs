@@ -30,7 +30,6 @@ internal static class MembershipEndpoints
             await WriteStaged(ctx, await ctx.Node.ClearStaged().ConfigureAwait(false), 200).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the plan for the staged changes.</summary>
     public static async Task Plan(HttpRequestContext ctx)
     {
         if (ctx.IsMethod("POST") && await ReadBody(ctx, []).ConfigureAwait(false) is null) return;

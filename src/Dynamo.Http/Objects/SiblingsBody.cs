@@ -19,7 +19,6 @@ internal sealed class SiblingsBody
 
     public string ContentType { get; }
 
-    /// <summary>Whether the body lists only vtags.</summary>
     public bool IsList { get; private init; }
 
     public long Length { get; private set; }

@@ -10,7 +10,6 @@ internal sealed record Grant(string Name, Right Permission, byte[] Hash)
     /// <summary>The grant for all clients when authentication is disabled.</summary>
     public static Grant Unrestricted { get; } = new("", Right.Administer, []);
 
-    /// <summary>The grant for unauthenticated clients.</summary>
     public static Grant Anonymous { get; } = new("", Right.None, []);
 
     /// <summary>The grant for loading the console page, which holds no data.</summary>

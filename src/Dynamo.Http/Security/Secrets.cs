@@ -30,7 +30,7 @@ internal sealed class Secrets : IDisposable
         (_node, _log, _server) = (node, options.Log, server);
         RequiresToken = options.RequiresToken;
         _inlineGrants = [
-            .. options.BearerToken is { } one ? [Grant.Of("", Right.Administer, one)] : Array.Empty<Grant>(),
+            .. options.BearerToken is { } admin ? [Grant.Of("", Right.Administer, admin)] : Array.Empty<Grant>(),
             .. options.Tokens.Where(static t => t.File.Length == 0).Select(static t => Grant.Of(t.Name, t.May, t.Token))];
         foreach (var token in options.Tokens.Where(static t => t.File.Length > 0))
         {
@@ -43,7 +43,7 @@ internal sealed class Secrets : IDisposable
         if (options.Certificate is { } path)
         {
             _certificate = Open(
-                path, (byte[] saved, out string error) => ServerCertificate.Read(saved, options, out error),
+                path, (byte[] content, out string error) => ServerCertificate.Read(content, options, out error),
                 $"Cannot serve HTTPS on port {options.Port}: the certificate");
             node.ReportCertificate(_certificate.Current.Expiry);
         }
@@ -114,6 +114,7 @@ internal sealed class Secrets : IDisposable
         }
     }
 
+    // Logs that a changed file was reloaded (SecretTaken) or rejected as invalid (SecretRefused).
     private void LogChange(string? error, string file, string loaded)
     {
         if (error is null) Log(EventLevel.Info, EventNames.SecretTaken, file, $"{_server} loaded {loaded}.");
@@ -134,10 +135,10 @@ internal sealed class Secrets : IDisposable
 
     private sealed record ServerCertificate(SslStreamCertificateContext Context, CertificateExpiry Expiry)
     {
-        public static ServerCertificate? Read(byte[] saved, HttpOptions options, out string error)
+        public static ServerCertificate? Read(byte[] content, HttpOptions options, out string error)
         {
             // Never disposed: a handshake in progress may still use a certificate that has been replaced.
-            var file = CertificateFile.Read(saved, options.CertificatePassword, options.Time.GetUtcNow(), out error);
+            var file = CertificateFile.Read(content, options.CertificatePassword, options.Time.GetUtcNow(), out error);
             return file is null ? null : new ServerCertificate(
                 SslStreamCertificateContext.Create(file.Certificate, file.Signers, offline: true),
                 CertificateExpiry.Of(CertificateExpiry.Http, file.Certificate, file.Signers));

@@ -18,7 +18,6 @@ internal static class BodyReader
     /// </summary>
     private const int PreallocationFactor = 16;
 
-    /// <summary>The error message for an incomplete body.</summary>
     public const string TruncatedBodyMessage = "The body is truncated or malformed; nothing was stored.";
 
     // Bodies are often handwritten, and these relaxations are unambiguous.

@@ -18,7 +18,6 @@ internal sealed class RouteMethods(params (Right Required, string Names)[] group
     private readonly (string Name, Right Required)[] _all =
         [.. groups.SelectMany(static group => group.Names.Split(", ").Select(name => (name, group.Required)))];
 
-    /// <summary>The value of the Allow header.</summary>
     public string Allow { get; } = string.Join(", ", groups.Select(static group => group.Names));
 
     /// <summary>Returns the permission that a method requires, or null if the method is not allowed.</summary>

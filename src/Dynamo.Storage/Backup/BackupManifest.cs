@@ -5,7 +5,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
-/// <summary>One file of a backup.</summary>
+/// <summary>One file of a backup: its name, its length and its SHA-256 hash in hexadecimal.</summary>
 public sealed record BackupFile(string Name, long Bytes, string Sha256);
 
 /// <summary>The file <c>manifest.json</c>, which describes a backup and is written last.</summary>
@@ -33,7 +33,8 @@ public sealed record BackupManifest
     /// <summary>The id of the store that was backed up; null in manifests written before version 0.4.0.</summary>
     public string? StoreId { get; init; }
 
-    /// <summary>Whether the node was still refilling, so that the backup may lack data.</summary>
+    /// <summary>Whether the node had started with an empty store and was still copying data from its peers.</summary>
+    /// <remarks>If so, the backup may lack data.</remarks>
     public bool Refilling { get; init; }
 
     /// <summary>When the store was last restored with its whole cluster, in UTC; null if it never was.</summary>
@@ -42,7 +43,7 @@ public sealed record BackupManifest
     /// <summary>The UTC time at which the copy started, by the node's clock.</summary>
     public required DateTime TakenAt { get; init; }
 
-    /// <summary>The digest of the ring that the node had settled on, hexadecimal.</summary>
+    /// <summary>The hexadecimal hash of the ring as of the last completed membership change.</summary>
     public required string Ring { get; init; }
 
     /// <summary>The remote cluster linked for cross-cluster replication; "" for none.</summary>
@@ -56,12 +57,11 @@ public sealed record BackupManifest
 
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
-    /// <summary>Creates the manifest for the files in a directory.</summary>
-    internal static BackupManifest Of(string folder, BackupMark mark, string runtime, BackupContents contents) => new()
+    internal static BackupManifest Of(string folder, BackupMark source, string runtime, BackupContents contents) => new()
     {
-        Node = mark.Node.Name, Runtime = runtime, Cluster = mark.ClusterId, Ring = $"{mark.Ring:x16}",
-        TakenAt = DateTime.UnixEpoch.AddTicks(mark.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
-        Records = contents.Records, Hints = contents.Hints, LinkedWith = mark.LinkedWith,
+        Node = source.Node.Name, Runtime = runtime, Cluster = source.ClusterId, Ring = $"{source.Ring:x16}",
+        TakenAt = DateTime.UnixEpoch.AddTicks(source.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
+        Records = contents.Records, Hints = contents.Hints, LinkedWith = source.LinkedWith,
         StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling, RestoredAt = contents.RestoredAt,
         Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
     };
@@ -73,7 +73,6 @@ public sealed record BackupManifest
         return new BackupFile(Path.GetFileName(path), file.Length, Convert.ToHexStringLower(SHA256.HashData(file)));
     }
 
-    /// <summary>Writes the manifest to a directory.</summary>
     public void Save(string folder)
     {
         using var file = PrivateFiles.Open(Path.Combine(folder, FileName), FileMode.Create);

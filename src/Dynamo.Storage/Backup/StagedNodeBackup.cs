@@ -58,7 +58,6 @@ internal sealed class StagedNodeBackup : IDisposable
         return _store.ReadAtLeast(into, into.Length, throwOnEndOfStream: false);
     }
 
-    /// <summary>Writes a chunk at its offset.</summary>
     public void Write(long at, ReadOnlySpan<byte> bytes)
     {
         _store.Position = at;

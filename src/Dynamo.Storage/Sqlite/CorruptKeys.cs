@@ -14,7 +14,6 @@ internal sealed class CorruptKeys(int partitionCount)
 {
     private const int PartitionBits = 16;
 
-    /// <summary>The rows found so far.</summary>
     public List<CorruptKeyRow> Found { get; } = [];
 
     /// <summary>Deletes the hints that a corrupt key makes unreachable, which could never be delivered.</summary>
@@ -113,7 +112,6 @@ internal sealed record CorruptKeyRow(PartitionId Partition, Key? Key)
     /// <summary>The corrupt primary key.</summary>
     public required (long Partition, byte[] Bucket, byte[] Name) Stored { get; init; }
 
-    /// <summary>The checksum as stored.</summary>
     public long Sum { get; init; }
 
     /// <summary>Whether the row counts as a tombstone.</summary>

@@ -38,7 +38,6 @@ internal sealed class PartitionSizes
         return sizes;
     }
 
-    /// <summary>Applies the size changes of a commit.</summary>
     public void Add(IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> changes)
     {
         lock (_lock)

@@ -51,7 +51,6 @@ internal sealed class RowSlab(int capacity)
         return -1;
     }
 
-    /// <summary>Returns a copy of the row at an offset.</summary>
     public PackedRow Read(int offset)
     {
         ref readonly var header = ref HeaderAt(offset);

@@ -51,6 +51,7 @@ internal static class Rows
         return sum.Value;
     }
 
+    /// <summary>Returns the checksum of the row that assigns an id to a secondary index field of a bucket.</summary>
     public static long FieldChecksum(long id, ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> name)
     {
         var sum = new Checksum();
@@ -148,7 +149,8 @@ internal static class Rows
 /// <summary>The values of a record's <c>deleted</c> column.</summary>
 internal enum RowKind
 {
-    /// <summary>A value without index rows. If an older version stored it, it may still have index fields.</summary>
+    /// <summary>A live record with no entries in the secondary index table.</summary>
+    /// <remarks>A record stored by an older release may carry index terms that are not in the table yet.</remarks>
     Plain = 0,
 
     /// <summary>A record that consists only of tombstones.</summary>

@@ -70,7 +70,6 @@ internal sealed class Statement : IDisposable
 
     public long Number(int column) => raw.sqlite3_column_int64(_statement, column);
 
-    /// <summary>Returns a column's integer, or null if it is NULL.</summary>
     public long? NumberOrNull(int column) =>
         raw.sqlite3_column_type(_statement, column) == raw.SQLITE_NULL ? null : Number(column);
 
