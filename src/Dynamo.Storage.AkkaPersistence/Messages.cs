@@ -3,11 +3,11 @@ namespace Dynamo.Storage;
 /// <summary>Identifies a store and the process that writes it. Every event and snapshot manifest carries one.</summary>
 /// <param name="Owner">The node and its cluster.</param>
 /// <param name="JournalId">A random id that the data directory's <see cref="EngineMarker"/> repeats.</param>
-/// <param name="Writer">A random id of this opening.</param>
+/// <param name="Writer">A random id, generated each time the store is opened.</param>
 /// <param name="Openings">The number of times the store has been opened; the high bits of hint stamps.</param>
 /// <param name="IsAttached">
-/// False while an engine switch is in progress and after a switch to SQLite. A detached journal counts only for the
-/// data directory whose marker names it.
+/// False while an engine switch is in progress and after a switch to SQLite. A node then loads the journal only if
+/// the <see cref="EngineMarker"/> in its data directory has the same journal id.
 /// </param>
 internal sealed record JournalHeader(string Owner, ulong JournalId, ulong Writer, ulong Openings, bool IsAttached);
 
@@ -35,5 +35,5 @@ internal class JournalException(string message, Exception? cause = null) : Excep
         new($"{operation}: {cause.GetBaseException().Message.ReplaceLineEndings(" ").TrimEnd('.')}.", cause);
 }
 
-/// <summary>The journal no longer continues this process's history, so this process must not write again.</summary>
+/// <summary>Another process has written to the journal, or events were lost. This process must stop writing.</summary>
 internal sealed class JournalLostException(string message) : JournalException(message);

@@ -16,7 +16,7 @@ public sealed partial class MemoryEngine
         }
     }
 
-    /// <summary>Applies changes atomically, adding their inverses to <paramref name="undo"/> unless it is null.</summary>
+    /// <summary>Applies changes atomically and adds their inverses to <paramref name="undo"/>, if given.</summary>
     internal void Apply(IReadOnlyList<StoreChange> changes, List<Undo>? undo)
     {
         lock (_lock)

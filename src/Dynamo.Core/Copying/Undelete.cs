@@ -7,9 +7,9 @@ namespace Dynamo.Core;
 /// A tombstone covers the backup's dots, so merging them would change nothing. Deleted values are written again under
 /// new dots, with a clock that covers the tombstone. Values that were overwritten since the backup stay overwritten.
 /// </remarks>
-/// <param name="runNumber">The counter of the new dots: positive, and higher than in every earlier restore.</param>
+/// <param name="run">The counter of the new dots: positive, and higher than in every earlier restore.</param>
 /// <param name="now">The current time.</param>
-internal sealed class Undelete(ulong runNumber, Instant now)
+internal sealed class Undelete(ulong run, Instant now)
 {
     private static readonly NodeId RestoreNode = new("restore");
 
@@ -33,11 +33,11 @@ internal sealed class Undelete(ulong runNumber, Instant now)
         // Last-write-wins must prefer the values to the tombstone, and keep their order.
         var timestamp = Math.Max(now.Microseconds, current.LatestTimestamp + 1);
         var written = values.OrderBy(static value => value.Timestamp).ThenBy(static value => value.Dot)
-            .Select((value, i) => value with { Dot = new Dot(WriterOf(value.Dot), runNumber), Timestamp = timestamp + i })
+            .Select((value, i) => value with { Dot = new Dot(WriterOf(value.Dot), run), Timestamp = timestamp + i })
             .OrderBy(static value => value.Dot).ToImmutableArray();
         var clock = written.Aggregate(
             current.Clock.Merge(backup.Clock),
-            (all, value) => all.With(new DotRange(value.Dot.Replica, 1, runNumber)));
+            (all, value) => all.With(new DotRange(value.Dot.Replica, 1, run)));
         return CopiedVersions.Of(clock, written);
     }
 

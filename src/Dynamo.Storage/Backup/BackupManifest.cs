@@ -57,11 +57,11 @@ public sealed record BackupManifest
 
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
-    internal static BackupManifest Of(string folder, BackupMark source, string runtime, BackupContents contents) => new()
+    internal static BackupManifest Of(string folder, BackupMark info, string runtime, BackupContents contents) => new()
     {
-        Node = source.Node.Name, Runtime = runtime, Cluster = source.ClusterId, Ring = $"{source.Ring:x16}",
-        TakenAt = DateTime.UnixEpoch.AddTicks(source.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
-        Records = contents.Records, Hints = contents.Hints, LinkedWith = source.LinkedWith,
+        Node = info.Node.Name, Runtime = runtime, Cluster = info.ClusterId, Ring = $"{info.Ring:x16}",
+        TakenAt = DateTime.UnixEpoch.AddTicks(info.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
+        Records = contents.Records, Hints = contents.Hints, LinkedWith = info.LinkedWith,
         StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling, RestoredAt = contents.RestoredAt,
         Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
     };

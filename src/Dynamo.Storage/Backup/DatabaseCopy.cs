@@ -12,7 +12,8 @@ internal static class DatabaseCopy
 {
     private const int StepPages = 64;
 
-    /// <exception cref="SqliteFailure">It cannot be read or written.</exception>
+    /// <summary>Copies a database to a new file, which is unusable if the copy is cancelled.</summary>
+    /// <exception cref="SqliteFailure">A file cannot be read or written.</exception>
     public static void Run(string source, string target, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
     {
         var options = new SqliteOptions { Folder = Path.GetDirectoryName(source)! };
