@@ -2,37 +2,39 @@ using System.Globalization;
 
 namespace Dynamo.Actors.Benchmarks;
 
-/// <summary>What stands on a command line as "--name value"; "--name=value" is for whoever looks for the process, and passed over.</summary>
+/// <summary>
+/// Parses "--name value" options. "--name=value" arguments only mark the process for cleanup and are ignored.
+/// </summary>
 internal sealed class Arguments(string[] args)
 {
-    private readonly Dictionary<string, string> _given = args
+    private readonly Dictionary<string, string> _options = args
         .Select((name, i) => (name, Value: i + 1 < args.Length ? args[i + 1] : ""))
         .Where(static o => o.name.StartsWith("--", StringComparison.Ordinal) && !o.name.Contains('=', StringComparison.Ordinal))
         .ToDictionary(static o => o.name, static o => o.Value);
 
-    /// <summary>A text that must be there.</summary>
-    /// <exception cref="UsageException">It is not.</exception>
-    public string Text(string name) => _given.TryGetValue(name, out var text) ? text : throw new UsageException($"{name} is missing.");
+    /// <summary>Returns a required option.</summary>
+    /// <exception cref="UsageException">The option is missing.</exception>
+    public string Text(string name) => _options.TryGetValue(name, out var text) ? text : throw new UsageException($"{name} is missing.");
 
-    /// <summary>A text, or what is usual.</summary>
-    public string Text(string name, string usual) => _given.GetValueOrDefault(name, usual);
+    /// <summary>Returns an option or its default.</summary>
+    public string Text(string name, string defaultValue) => _options.GetValueOrDefault(name, defaultValue);
 
-    /// <summary>Texts with commas between.</summary>
+    /// <summary>Returns the items of a required comma-separated option.</summary>
     public string[] List(string name) => Text(name).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>Whether it is given at all.</summary>
-    public bool Has(string name) => _given.ContainsKey(name);
+    /// <summary>Returns whether an option is present.</summary>
+    public bool Has(string name) => _options.ContainsKey(name);
 
-    /// <summary>A whole number that must be there.</summary>
+    /// <summary>Returns a required integer option.</summary>
     public long Number(string name) => Parsed(name, Text(name));
 
-    /// <summary>A whole number, or what is usual.</summary>
-    public long Number(string name, long usual) => _given.TryGetValue(name, out var text) ? Parsed(name, text) : usual;
+    /// <summary>Returns an integer option or its default.</summary>
+    public long Number(string name, long defaultValue) => _options.TryGetValue(name, out var text) ? Parsed(name, text) : defaultValue;
 
     private static long Parsed(string name, string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? number : throw new UsageException($"{name} is '{text}', which is no whole number.");
+            ? number : throw new UsageException($"{name} is '{text}', which is not an integer.");
 }
 
-/// <summary>The command line is wrong; the message is one sentence.</summary>
-internal sealed class UsageException(string sentence) : Exception(sentence);
+/// <summary>An invalid command line.</summary>
+internal sealed class UsageException(string message) : Exception(message);

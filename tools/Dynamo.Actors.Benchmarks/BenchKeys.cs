@@ -4,26 +4,26 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Benchmarks;
 
-/// <summary>What a load asks for: values, or sets.</summary>
-/// <param name="bucket">Their bucket.</param>
-/// <param name="elements">How many elements each set has; 0 for values.</param>
-/// <param name="beside">A set in whose partition they are to lie; null for any.</param>
+/// <summary>The keys of a load, which hold either plain values or sets.</summary>
+/// <param name="bucket">The bucket's name.</param>
+/// <param name="elements">The number of elements per set, or 0 for plain values.</param>
+/// <param name="beside">A key whose partition all keys must share, or null for any partition.</param>
 internal sealed class BenchKeys(string bucket, int elements, Key? beside)
 {
-    // At least as many as the nodes have.
+    // At least the partition count of the cluster, so that keys matched here also share a partition there.
     private const int Partitions = 1024;
     private const int AtOnce = 64;
     private readonly Dictionary<long, Key> _found = [];
 
-    /// <summary>How many elements each has; 0 for values.</summary>
+    /// <summary>The number of elements per set, or 0 for plain values.</summary>
     public int Elements => elements;
 
-    /// <summary>Reads it off a command line.</summary>
-    public static BenchKeys Read(Arguments given, string bucket) => new(
-        bucket, (int)given.Number("--elements", 0),
-        given.Has("--beside") ? Key.Of(given.Text("--beside"), LoadActor.NameOf(0)) : null);
+    /// <summary>Parses the key options.</summary>
+    public static BenchKeys Read(Arguments arguments, string bucket) => new(
+        bucket, (int)arguments.Number("--elements", 0),
+        arguments.Has("--beside") ? Key.Of(arguments.Text("--beside"), LoadActor.NameOf(0)) : null);
 
-    /// <summary>The key of a number.</summary>
+    /// <summary>Returns the key with the given index.</summary>
     public Key At(long number)
     {
         if (_found.TryGetValue(number, out var key)) return key;
@@ -34,7 +34,7 @@ internal sealed class BenchKeys(string bucket, int elements, Key? beside)
         return _found[number] = key;
     }
 
-    /// <summary>Adds the elements.</summary>
+    /// <summary>Populates the sets.</summary>
     public Task Fill(DynamoClient client, long sets) => Parallel.ForAsync(
         0, sets, new ParallelOptions { MaxDegreeOfParallelism = AtOnce },
         async (set, cancel) => await client.Set(bucket, LoadActor.NameOf(set))

@@ -8,46 +8,46 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks;
 
-/// <summary>A load over <see cref="DynamoClient"/>, told to its actor as an application would that is in a hurry.</summary>
+/// <summary>A measured load through <see cref="DynamoClient"/>, with results sent directly to an actor.</summary>
 internal static class ClientBench
 {
     public const string Usage = "client-bench --contacts HOST:PORT,... [--fallback HOST:PORT,...] [--http URL] [--bucket bench] [--host 127.0.0.1] "
         + "[--coordinate-gets true] [--routing Owners|AnyNode] [--elements 0: sets of so many are read instead of values] "
         + "[--beside SET: keys in its partition alone] [--extra nothing|metadata|index: what values have beside their bytes]";
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
-        var plan = LoadPlan.Read(given);
-        var bucket = given.Text("--bucket", "bench");
-        // Puts without a context are concurrent ones: siblings would pile up unless the bucket says otherwise.
-        if (given.Has("--http") && !given.Has("--elements")) await KeepOneVersion(given.Text("--http"), bucket);
+        var plan = LoadPlan.Read(arguments);
+        var bucket = arguments.Text("--bucket", "bench");
+        // Puts without a context are concurrent, so siblings would accumulate unless they are disabled.
+        if (arguments.Has("--http") && !arguments.Has("--elements")) await DisableSiblings(arguments.Text("--http"), bucket);
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = ERROR, actor.provider = local }
-            akka.remote.dot-netty.tcp.hostname = "{{given.Text("--host", "127.0.0.1")}}"
+            akka.remote.dot-netty.tcp.hostname = "{{arguments.Text("--host", "127.0.0.1")}}"
             """);
         using var system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
         await using var client = DynamoClient.Start(system, new DynamoClientOptions
         {
-            Contacts = given.List("--contacts"),
-            FallbackContacts = given.Has("--fallback") ? given.List("--fallback") : [],
-            CoordinateGets = given.Text("--coordinate-gets", "false") == "true",
-            Routing = Enum.TryParse<RequestRouting>(given.Text("--routing", "Owners"), out var routing)
-                ? routing : throw new UsageException($"Requests cannot be routed to {given.Text("--routing")}."),
+            Contacts = arguments.List("--contacts"),
+            FallbackContacts = arguments.Has("--fallback") ? arguments.List("--fallback") : [],
+            CoordinateGets = arguments.Text("--coordinate-gets", "false") == "true",
+            Routing = Enum.TryParse<RequestRouting>(arguments.Text("--routing", "Owners"), out var routing)
+                ? routing : throw new UsageException($"Unknown --routing value {arguments.Text("--routing")}."),
         });
-        var (keys, values) = (BenchKeys.Read(given, bucket), BenchValues.Read(given));
+        var (keys, values) = (BenchKeys.Read(arguments, bucket), BenchValues.Read(arguments));
         if (keys.Elements > 0 && plan.Loads) await keys.Fill(client, plan.Keys);
         if (keys.Elements > 0) plan = plan with { Loads = false };
         var done = new TaskCompletionSource<LoadReport>(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = client.Actor;
         var driver = Props.Create(() => new Driver(plan, done, actor, keys, values));
-        // Who measures latency on the processors that the nodes use as well takes as little of them as it can. A closed loop is held against others of its kind,
-        // whose actors are on Akka's default dispatcher.
+        // An open loop measures latency, so it should take as little CPU from the nodes as possible. A closed loop uses
+        // Akka's default dispatcher, like the baselines that it is compared with.
         system.ActorOf(plan.Rate > 0 ? driver.WithDispatcher(ClientProtocol.Dispatcher) : driver);
         Console.WriteLine((await done.Task).ToJson());
         return 0;
     }
 
-    private static async Task KeepOneVersion(string node, string bucket)
+    private static async Task DisableSiblings(string node, string bucket)
     {
         using var http = new HttpClient();
         using var props = new StringContent("""{"props":{"allow_mult":false}}""", Encoding.UTF8, "application/json");
@@ -66,7 +66,7 @@ internal static class ClientBench
                 : new Get(key) { Tag = operation });
         }
 
-        protected override void OnAnswer(object message)
+        protected override void OnResponse(object message)
         {
             if (message is not DynamoReply reply) return;
             var operation = (Operation)reply.Command.Tag!;

@@ -13,29 +13,29 @@ internal static class ClientLoad
 {
     public const string Usage = "--contacts HOST:PORT,... [--fallback HOST:PORT,...] --host ADDRESS --clients N --keys N --pause MILLISECONDS --seed N --first N --step N";
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = ERROR, actor.provider = local }
-            akka.remote.dot-netty.tcp.hostname = "{{given.Text("--host")}}"
+            akka.remote.dot-netty.tcp.hostname = "{{arguments.Text("--host")}}"
             """);
         using var system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
-        // Each line of the history is one request: a put that the library sends again would be two.
+        // Each history line must be exactly one request, which a retry by the library would violate.
         await using var client = DynamoClient.Start(
             system, new DynamoClientOptions
             {
-                Contacts = given.List("--contacts"),
-                FallbackContacts = given.Has("--fallback") ? given.List("--fallback") : [],
+                Contacts = arguments.List("--contacts"),
+                FallbackContacts = arguments.Has("--fallback") ? arguments.List("--fallback") : [],
                 Resend = ResendPolicy.Never,
             });
         var output = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = true });
-        var book = new SharedLoadState(given.Number("--first"), given.Number("--step"), (int)given.Number("--keys"), line => output.WriteLine(line.ToJson()));
+        var book = new SharedLoadState(arguments.Number("--first"), arguments.Number("--step"), (int)arguments.Number("--keys"), line => output.WriteLine(line.ToJson()));
         using var stop = new CancellationTokenSource();
-        var seed = (ulong)given.Number("--seed");
-        var pause = TimeSpan.FromMilliseconds(given.Number("--pause"));
-        var clients = Enumerable.Range(0, (int)given.Number("--clients"))
+        var seed = (ulong)arguments.Number("--seed");
+        var pause = TimeSpan.FromMilliseconds(arguments.Number("--pause"));
+        var clients = Enumerable.Range(0, (int)arguments.Number("--clients"))
             .Select(i => new LoadClient($"client{i + 1}", new ClientTarget(client), book, seed + (ulong)i, pause).Run(stop.Token)).ToList();
-        // Whoever started this says that it is enough by closing the input, and so does its death.
+        // Standard input closes when the parent process stops the load or dies.
         while (await Console.In.ReadLineAsync() is not null)
         {
         }
@@ -46,7 +46,7 @@ internal static class ClientLoad
     }
 }
 
-/// <summary>A cluster, asked through the client library, which chooses the node.</summary>
+/// <summary>Sends operations through the client library, which chooses the node.</summary>
 internal sealed class ClientTarget(DynamoClient client) : ILoadTarget
 {
     public int? Node => null;

@@ -3,33 +3,33 @@ using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
 using Dynamo.Actors.Benchmarks.Load;
 
-// Programs over Akka.NET, started by others as processes of their own:
+// Akka.NET programs that the bench and chaos tools start as child processes:
 //   client-load   clients that get, put and delete through Dynamo.Client, and write the history of it to standard output
 //   client-bench  a measured load through Dynamo.Client
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
 //   skeleton, ping-pong, ddata
-//                 what Dynamo is measured against: nodes, which print "ready" and run until their input ends, and with
+//                 the baselines: nodes, which print "ready" and run until their input ends, and with
 //                 --role client the same measured load on them
-// A measured load prints "measuring" when what counts begins, and ends with one line of JSON.
+// A measured load prints "measuring" when its warm-up ends, and ends with one line of JSON.
 try
 {
-    var given = new Arguments(args);
+    var arguments = new Arguments(args);
     switch (args.FirstOrDefault())
     {
         case "client-load":
-            return await ClientLoad.Run(given);
+            return await ClientLoad.Run(arguments);
         case "client-bench":
-            return await ClientBench.Run(given);
+            return await ClientBench.Run(arguments);
         case "data-types":
-            return await DataTypesBench.Run(given);
+            return await DataTypesBench.Run(arguments);
         case "skeleton":
-            return await SkeletonNode.Run(given);
+            return await SkeletonNode.Run(arguments);
         case "ping-pong":
-            return await PingPong.Run(given);
+            return await PingPong.Run(arguments);
         case "ddata":
-            return await ReplicatedNode.Run(given);
+            return await ReplicatedNode.Run(arguments);
         default:
-            throw new UsageException("Say what to run.");
+            throw new UsageException("Specify one of these commands:");
     }
 }
 catch (UsageException wrong)

@@ -8,59 +8,59 @@ using Dynamo.Bench.Scenarios;
 
 namespace Dynamo.Bench;
 
-/// <summary>The command line.</summary>
+/// <summary>The <c>build.sh bench</c> command.</summary>
 internal sealed class BenchCommand : RootCommand
 {
     private const int Success = 0, Failed = 1, Usage = 2, NotPossible = 3;
 
     private static readonly string ExtendedHelp = $"""
-        Measures Dynamo and its baselines on this machine, one after the other, round after round (A B C A B C ...), each in
-        processes of its own that begin and end with their turn. Ratios are made of figures of the same round. All loads are closed
+        Measures Dynamo and its baselines on this machine, in interleaved rounds (A B C A B C ...), each in
+        fresh processes. Ratios are computed within a round. All loads are closed
         loops of half gets, half puts of 100 bytes under 10,000 keys, 64 and 256 in flight, unless a scenario says otherwise.
 
         Default scenarios:
         {Describe(Scenario.All.Where(static s => s.IsDefault))}
 
-        Only when --only names them:
+        Optional scenarios (select with --only):
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
-        etcd is not among them: its HTTP gateway would be measured, and a client of its own protocol would bring packages along.
+        etcd is not a baseline: its HTTP gateway would distort the results, and a gRPC client would add dependencies.
 
-        "sizes" names all whose names begin with it and a dash, and so on.
+        A prefix selects a group: "sizes" runs every "sizes-*" scenario.
 
         Examples:
           ./build.sh bench --quick                                one short round, to see that everything runs
-          ./build.sh bench --only skeleton,memory,durable         what the goals for throughput speak of
+          ./build.sh bench --only skeleton,memory,durable         the scenarios behind the throughput goals
           ./build.sh bench --only latency,kill,idle --out FILE
-          sudo ./build.sh bench --only links                      client-driven beside server-driven, on links that take time
+          sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
-        Exit codes: 0 done, 1 something failed or a process was lost, 2 the command line is wrong, 3 it could not be run here. That a
-        goal was missed is reported but is not a failure, because results depend on the machine.
+        Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
+        missed goal is reported but is not a failure, because results depend on the machine.
         """;
 
-    private readonly Option<int?> _rounds = new("--rounds") { Description = "How many rounds, 1 to 100; 5, or 1 with --quick.", HelpName = "N" };
+    private readonly Option<int?> _rounds = new("--rounds") { Description = "Number of rounds: 1 to 100. Default: 5, or 1 with --quick.", HelpName = "N" };
     private readonly Option<bool> _quick = new("--quick")
     {
         Description = "Measure for 3 s instead of 8 and 10 s instead of 60, with fewer keys (at most 100,000).",
     };
 
     private readonly Option<string?> _only = new("--only") { Description = "Comma-separated scenarios to run.", HelpName = "LIST" };
-    private readonly Option<int?> _seconds = new("--seconds") { Description = "How long each load is measured, 1 to 600.", HelpName = "N" };
+    private readonly Option<int?> _seconds = new("--seconds") { Description = "Seconds to measure each load: 1 to 600.", HelpName = "N" };
     private readonly Option<int?> _rest = new("--rest")
     {
-        Description = "How long the disk rests before latencies on it are compared, 0 to 3600; 180, or 10 with --quick.", HelpName = "SECONDS",
+        Description = "Disk idle time before latency comparisons: 0 to 3600. Default: 180, or 10 with --quick.", HelpName = "SECONDS",
     };
 
-    private readonly Option<bool> _json = new("--json") { Description = "The report as JSON." };
-    private readonly Option<string?> _out = new("--out") { Description = "A file for the report as JSON.", HelpName = "FILE" };
+    private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
+    private readonly Option<string?> _out = new("--out") { Description = "Write the JSON report to this file.", HelpName = "FILE" };
     private readonly Option<string?> _data = new("--data")
     {
-        Description = "A folder on the disk to measure; artifacts/bench below the current folder when not given.", HelpName = "FOLDER",
+        Description = "A directory on the disk to measure. Default: artifacts/bench.", HelpName = "FOLDER",
     };
 
     private readonly Option<string?> _beside = new("--beside")
     {
-        Description = "Dynamo.Node.dll of another version, which is measured in each round as well.", HelpName = "FILE",
+        Description = "Also measure this Dynamo.Node.dll of another version in each round.", HelpName = "FILE",
     };
 
     private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _load = new("--load-program") { Hidden = true };
@@ -75,16 +75,16 @@ internal sealed class BenchCommand : RootCommand
         SetAction((parse, cancel) => Run(parse, cancel));
     }
 
-    /// <summary>The scenarios that a command line names; "" in <paramref name="error"/> when all exist.</summary>
-    internal static IReadOnlyList<Scenario> Choose(string? only, out string error)
+    /// <summary>Returns the scenarios that --only selects. <paramref name="error"/> is null on success.</summary>
+    internal static IReadOnlyList<Scenario> Choose(string? only, out string? error)
     {
-        error = "";
+        error = null;
         if (only is null) return [.. Scenario.All.Where(static s => s.IsDefault)];
         var names = only.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (names.FirstOrDefault(static n => !Scenario.All.Any(s => s.IsCalled(n))) is { } unknown)
+        if (names.FirstOrDefault(static n => !Scenario.All.Any(s => s.Matches(n))) is { } unknown)
             error = $"There is no scenario named {unknown}; --help lists all.";
         else if (names.Length == 0) error = "--only requires at least one scenario.";
-        return [.. Scenario.All.Where(s => names.Any(s.IsCalled))];
+        return [.. Scenario.All.Where(s => names.Any(s.Matches))];
     }
 
     private static string Describe(IEnumerable<Scenario> scenarios) =>
@@ -100,10 +100,10 @@ internal sealed class BenchCommand : RootCommand
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
         if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
-            return UsageError("The programs that are measured are not named; start this with ./build.sh bench.");
+            return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         var beside = parse.GetValue(_beside) is { } other ? Path.GetFullPath(other) : null;
-        if (beside is not null && !File.Exists(beside)) error = $"There is no {beside}; --beside names the Dynamo.Node.dll of a build.";
-        if (error.Length > 0) return UsageError(error);
+        if (beside is not null && !File.Exists(beside)) error = $"{beside} does not exist; --beside requires the Dynamo.Node.dll of a build.";
+        if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Cancel);
@@ -111,7 +111,7 @@ internal sealed class BenchCommand : RootCommand
         var folder = Path.Combine(
             Path.GetFullPath(parse.GetValue(_data) ?? Path.Combine("artifacts", "bench")),
             string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{Environment.ProcessId}"));
-        var place = new BenchEnvironment
+        var env = new BenchEnvironment
         {
             Programs = new Programs(node, load, tool),
             Data = Path.Combine(folder, "data"),
@@ -132,7 +132,7 @@ internal sealed class BenchCommand : RootCommand
         var isJson = parse.GetValue(_json);
         try
         {
-            var report = await new BenchRun(place, scenarios, rounds, beside, (isJson ? Console.Error : Console.Out).WriteLine).CarryOut(cancel.Token);
+            var report = await new BenchRun(env, scenarios, rounds, beside, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
             if (isJson) Console.WriteLine(report.ToJson());
             else foreach (var line in report.Describe()) Console.WriteLine(line);
@@ -157,7 +157,7 @@ internal sealed class BenchCommand : RootCommand
         }
     }
 
-    /// <summary>The usual help, then what to know.</summary>
+    /// <summary>Prints the standard help followed by the scenario list and examples.</summary>
     private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
     {
         public override int Invoke(ParseResult parseResult)

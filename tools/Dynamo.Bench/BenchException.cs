@@ -1,4 +1,4 @@
 namespace Dynamo.Bench;
 
-/// <summary>Something that a measurement needs is not there, or has ended; the message is one sentence for who watches.</summary>
-internal sealed class BenchException(string sentence) : Exception(sentence);
+/// <summary>An error that aborts a scenario, such as a missing prerequisite or a crashed process.</summary>
+internal sealed class BenchException(string? message) : Exception(message);

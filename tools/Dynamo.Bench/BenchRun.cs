@@ -3,42 +3,44 @@ using Dynamo.Bench.Scenarios;
 
 namespace Dynamo.Bench;
 
-/// <summary>Rounds of scenarios. One that breaks is told, left out of its round, and makes the whole run a failure.</summary>
-/// <param name="place">Where they take place.</param>
-/// <param name="scenarios">What is measured in each round.</param>
-/// <param name="rounds">How many.</param>
-/// <param name="beside">The program of another version's node, with which everything is measured as well; null for none.</param>
-/// <param name="say">Takes a line for who watches.</param>
-internal sealed class BenchRun(BenchEnvironment place, IReadOnlyList<Scenario> scenarios, int rounds, string? beside, Action<string> say)
+/// <summary>
+/// Runs scenarios in rounds. A scenario that fails is reported, omitted from its round, and fails the run.
+/// </summary>
+/// <param name="env">The run's settings.</param>
+/// <param name="scenarios">The scenarios of each round.</param>
+/// <param name="rounds">The number of rounds.</param>
+/// <param name="beside">The node DLL of another version to compare with, or null.</param>
+/// <param name="log">Receives progress messages.</param>
+internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> scenarios, int rounds, string? beside, Action<string> log)
 {
     private readonly List<string> _failures = [];
 
-    /// <summary>Carries all rounds out.</summary>
-    public async Task<BenchReport> CarryOut(CancellationToken cancel)
+    /// <summary>Runs all rounds.</summary>
+    public async Task<BenchReport> Run(CancellationToken cancel)
     {
-        List<(BenchEnvironment Place, string Prefix)> versions = [(place, "")];
-        if (beside is not null) versions.Add((place with { Programs = place.Programs with { Node = beside } }, Comparison.Beside));
+        List<(BenchEnvironment Place, string Prefix)> versions = [(env, "")];
+        if (beside is not null) versions.Add((env with { Programs = env.Programs with { Node = beside } }, Comparison.Beside));
         List<IReadOnlyList<Sample>> measured = [];
         for (var round = 1; round <= rounds; round++)
         {
             List<Sample> samples = [];
             foreach (var scenario in scenarios)
             {
-                if (scenario.IsPossible?.Invoke() is { Length: > 0 } reason)
+                if (scenario.SkipReason?.Invoke() is { } reason)
                 {
-                    if (round == 1) say($"Left out: {reason}");
+                    if (round == 1) log($"Skipped: {reason}");
                     continue;
                 }
 
                 foreach (var (at, prefix) in versions) await Measure(scenario, at, prefix, round, samples, cancel);
             }
 
-            // What comes second finds the machine as the first has left it.
+            // Alternate the order, because the first version affects the machine's state for the second.
             versions.Reverse();
             measured.Add(samples);
         }
 
-        if (Directory.Exists(place.Data)) Directory.Delete(place.Data, recursive: true);
+        if (Directory.Exists(env.Data)) Directory.Delete(env.Data, recursive: true);
         IEnumerable<Comparison> comparisons = beside is null ? Scenario.Comparisons
             : [.. Scenario.Comparisons, .. Comparison.OfVersions(measured)];
         return BenchReport.Of(measured, comparisons, Scenario.Limits, _failures);
@@ -52,13 +54,13 @@ internal sealed class BenchRun(BenchEnvironment place, IReadOnlyList<Scenario> s
             await foreach (var sample in scenario.Round(at, cancel))
             {
                 samples.Add(sample with { Name = prefix + sample.Name });
-                say($"round {round}: {samples[^1]}");
+                log($"round {round}: {samples[^1]}");
             }
         }
         catch (Exception fault) when (!cancel.IsCancellationRequested)
         {
             _failures.Add($"{prefix}{scenario.Name}, round {round}: {fault.Message}");
-            say(_failures[^1]);
+            log(_failures[^1]);
         }
     }
 }

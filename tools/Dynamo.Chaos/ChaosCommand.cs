@@ -8,7 +8,7 @@ using Dynamo.Chaos.Faults;
 
 namespace Dynamo.Chaos;
 
-/// <summary>The command line.</summary>
+/// <summary>The <c>build.sh chaos</c> command.</summary>
 internal sealed class ChaosCommand : RootCommand
 {
     private const int Clean = 0, Failed = 1, Usage = 2, NotPossible = 3;
@@ -22,8 +22,8 @@ internal sealed class ChaosCommand : RootCommand
         Faults:
         {string.Join('\n', Fault.All.Select(static f => $"  {f.Name,-10} {f.Description}"))}
 
-        It is clean when nothing acknowledged is lost, nothing replaced, deleted or removed has come back, lists lack nothing, all
-        owners agree, and no request failed that a quorum could have served, except in the time that the failure detector takes.
+        A run is clean if no acknowledged write is lost, no replaced or deleted value reappears, key listings are complete, all
+        owners agree, and no request failed that a quorum could have served, except during the failure detection time.
 
         Examples:
           ./build.sh chaos                                  ten minutes
@@ -43,12 +43,12 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<int> _nodes = new("--nodes") { Description = "Node processes: 3 to 9.", DefaultValueFactory = static _ => 5 };
     private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed for faults and load. Default: random, and printed." };
     private readonly Option<string?> _faults = new("--faults") { Description = "Comma-separated faults to inject. Default: all.", HelpName = "LIST" };
-    private readonly Option<bool> _linked = new("--linked") { Description = $"Let a second cluster of {LinkedNodes} nodes run beside the first, linked with it." };
-    private readonly Option<bool> _setTest = new("--set-test") { Description = "Jepsen's set test instead." };
-    private readonly Option<int> _adds = new("--adds") { Description = "How many adds the set test makes: 100 to 10000.", DefaultValueFactory = static _ => 2000 };
+    private readonly Option<bool> _linked = new("--linked") { Description = $"Also run a linked cluster of {LinkedNodes} nodes." };
+    private readonly Option<bool> _setTest = new("--set-test") { Description = "Run Jepsen's set test instead." };
+    private readonly Option<int> _adds = new("--adds") { Description = "Number of adds in the set test: 100 to 10000.", DefaultValueFactory = static _ => 2000 };
     private readonly Option<int> _longValues = new("--long-values")
     {
-        Description = "Let one value in sixteen that is put over HTTP have up to this many bytes; at most 500000.", HelpName = "BYTES",
+        Description = "Make one HTTP put in 16 up to this large: 0 to 500000.", HelpName = "BYTES",
     };
 
     private readonly Option<string> _engine = new Option<string>("--engine")
@@ -56,16 +56,16 @@ internal sealed class ChaosCommand : RootCommand
         Description = "The nodes' storage engine.", DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "akka-persistence");
 
-    private readonly Option<bool> _json = new("--json") { Description = "The report as JSON." };
+    private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
     private readonly Option<string?> _histories = new("--keep-histories")
     {
-        Description = "Where histories, logs and the report go; artifacts/chaos below the current folder when not given.", HelpName = "FOLDER",
+        Description = "Directory for histories, logs and the report. Default: a new one in artifacts/chaos.", HelpName = "FOLDER",
     };
 
     private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _client = new("--client-program") { Hidden = true };
 
     public ChaosCommand()
-        : base("Breaks real node processes under load, and checks that nothing is lost.")
+        : base("Inject faults into node processes under load and check that no data is lost.")
     {
         foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -89,7 +89,7 @@ internal sealed class ChaosCommand : RootCommand
         {
             using var place = RunFolder.Take();
             using var bed = Make(options);
-            Log($"{options.Nodes}{(options.Elsewhere > 0 ? $" and {options.Elsewhere} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
+            Log($"{options.Nodes}{(options.LinkedNodes > 0 ? $" and {options.LinkedNodes} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
             var report = parse.GetValue(_setTest)
                 ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
                 : await ChaosRun.Run(options, bed, place.Path, Log, cancel.Token);
@@ -115,35 +115,35 @@ internal sealed class ChaosCommand : RootCommand
             cancel.Cancel();
         }
 
-        // Where the report is JSON, standard output is for it alone.
+        // With --json, standard output contains only the report.
         void Log(string line) => (options.Json ? Console.Error : Console.Out).WriteLine($"{DateTime.Now:HH:mm:ss} {line}");
 
         Testbed Make(ChaosOptions of)
         {
-            if (NamespaceTestbed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.Elsewhere, of.Seed, out var reason) is { } made) return made;
+            if (NamespaceTestbed.TryMake(RunFolder.NamespacePrefix, of.Nodes + of.LinkedNodes, of.Seed, out var reason) is { } made) return made;
             Log($"No network namespaces here, so network faults are disabled: {reason}");
-            return new LoopbackTestbed(of.Nodes + of.Elsewhere);
+            return new LoopbackTestbed(of.Nodes + of.LinkedNodes);
         }
     }
 
-    private ChaosOptions? Read(ParseResult parse, out string error)
+    private ChaosOptions? Read(ParseResult parse, out string? error)
     {
         var (minutes, nodes, adds) = (parse.GetValue(_minutes), parse.GetValue(_nodes), parse.GetValue(_adds));
         var linked = parse.GetValue(_linked);
         var names = parse.GetValue(_faults)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // Both words are taken.
+            .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // "stop" is an alias.
         error = (minutes is < 0.5 or > 240 || double.IsNaN(minutes)) ? "--minutes must be 0.5 to 240."
             : nodes is < 3 or > 9 ? "--nodes must be 3 to 9."
             : adds is < 100 or > 10_000 ? "--adds must be 100 to 10000."
             : parse.GetValue(_longValues) is < 0 or > 500_000 ? "--long-values must be at most 500000."
-            : names is [] ? "--faults names none."
-            : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"There is no fault {unknown}; --help lists them."
-            : linked && parse.GetValue(_setTest) ? "The set test has one cluster: leave out --linked."
+            : names is [] ? "--faults requires at least one fault."
+            : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"Unknown fault {unknown}; --help lists them."
+            : linked && parse.GetValue(_setTest) ? "--set-test cannot be combined with --linked."
             : !linked && Fault.All.FirstOrDefault(f => f.Link && names?.Any(n => IsSame(f.Name, n)) == true) is { } linkFault ? $"The fault {linkFault.Name} needs --linked."
-            : OperatingSystem.IsWindows() ? "There are no signals to stop and kill processes with on Windows; use Linux."
+            : OperatingSystem.IsWindows() ? "Fault injection requires Unix signals; use Linux."
             : parse.GetValue(_node) is null ? "No node program was specified; start this with ./build.sh chaos."
-            : "";
-        if (error.Length > 0) return null;
+            : null;
+        if (error is not null) return null;
         var seed = parse.GetValue(_seed) ?? (ulong)Random.Shared.Next(1, int.MaxValue);
         var folder = parse.GetValue(_histories)
             ?? Path.Combine("artifacts", "chaos", string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{seed}"));
@@ -151,7 +151,7 @@ internal sealed class ChaosCommand : RootCommand
         {
             Minutes = minutes,
             Nodes = nodes,
-            Elsewhere = linked ? LinkedNodes : 0,
+            LinkedNodes = linked ? LinkedNodes : 0,
             Seed = seed,
             Faults = [.. Fault.All.Where(f => names?.Any(n => IsSame(f.Name, n)) ?? (linked || !f.Link))],
             Histories = Directory.CreateDirectory(folder).FullName,
@@ -165,7 +165,7 @@ internal sealed class ChaosCommand : RootCommand
 
     private static bool IsSame(string name, string other) => name.Equals(other, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The usual help, then what to know.</summary>
+    /// <summary>Prints the standard help followed by the fault list and examples.</summary>
     private sealed class ExtendedHelpAction(HelpAction usual) : SynchronousCommandLineAction
     {
         public override int Invoke(ParseResult parseResult)

@@ -1,4 +1,4 @@
 namespace Dynamo.Chaos;
 
-/// <summary>Why a run cannot go on, in one sentence for who started it.</summary>
-internal sealed class ChaosException(string sentence) : Exception(sentence);
+/// <summary>An error that aborts a run. Its message is printed for the user.</summary>
+internal sealed class ChaosException(string message) : Exception(message);

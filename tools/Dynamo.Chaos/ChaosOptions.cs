@@ -2,34 +2,34 @@ using Dynamo.Chaos.Faults;
 
 namespace Dynamo.Chaos;
 
-/// <summary>What a run is told.</summary>
+/// <summary>The validated options of a chaos run.</summary>
 internal sealed record ChaosOptions
 {
-    /// <summary>How long clients are at work, in minutes: 0.5 to 240.</summary>
+    /// <summary>The duration of the load in minutes: 0.5 to 240.</summary>
     public required double Minutes { get; init; }
 
     /// <summary>Nodes, 3 to 9.</summary>
     public required int Nodes { get; init; }
 
-    /// <summary>Nodes of a second cluster that is linked with the first one, 3 to 5; 0 for none.</summary>
-    public int Elsewhere { get; init; }
+    /// <summary>The number of nodes in a second, linked cluster, or 0 for none.</summary>
+    public int LinkedNodes { get; init; }
 
-    /// <summary>What faults and load are drawn from.</summary>
+    /// <summary>The seed for faults and load.</summary>
     public required ulong Seed { get; init; }
 
     /// <summary>The kinds of faults that may happen.</summary>
     public required IReadOnlyList<FaultChoice> Faults { get; init; }
 
-    /// <summary>Bytes of the longest of those values that are long, one in sixteen of what is put over HTTP; 0 when all are short.</summary>
+    /// <summary>The maximum size in bytes of large values (one HTTP put in 16), or 0 for none.</summary>
     public int LongValues { get; init; }
 
     /// <summary>The nodes' storage engine: "sqlite" or "akka-persistence".</summary>
     public string Engine { get; init; } = "sqlite";
 
-    /// <summary>Where histories, logs and the report are kept.</summary>
+    /// <summary>The directory for histories, logs and the report.</summary>
     public required string Histories { get; init; }
 
-    /// <summary>The program of a node, a DLL.</summary>
+    /// <summary>The path of the node's DLL.</summary>
     public required string NodeProgram { get; init; }
 
     /// <summary>The program that drives load through the client library, a DLL; null for none.</summary>

@@ -7,12 +7,12 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>What clients felt of one fault, for people and programs.</summary>
+/// <summary>The report entry for one fault and its effect on clients. See <see cref="FaultFigures"/>.</summary>
 internal sealed record FaultReport(
     string Fault, string What, double AtSeconds, double LastedSeconds, double HealedInSeconds, int Operations, int Silenced, int Failed,
     int FailedUnexcused, double UnavailableSeconds);
 
-/// <summary>What a run came to.</summary>
+/// <summary>The result of a chaos run. Property names are also the JSON field names.</summary>
 internal sealed record ChaosReport : IReport
 {
     public static readonly JsonSerializerOptions Format = new()
@@ -21,7 +21,7 @@ internal sealed record ChaosReport : IReport
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private const int MostShown = 20;
+    private const int MaxFindingsShown = 20;
 
     public required ulong Seed { get; init; }
 
@@ -30,7 +30,7 @@ internal sealed record ChaosReport : IReport
     /// <summary>Nodes of a second cluster, linked with the first; null for none.</summary>
     public int? LinkedNodes { get; init; }
 
-    /// <summary>Where the nodes ran.</summary>
+    /// <summary>The testbed's description.</summary>
     public required string Where { get; init; }
 
     public required int Operations { get; init; }
@@ -59,22 +59,22 @@ internal sealed record ChaosReport : IReport
 
     public required int Diverged { get; init; }
 
-    /// <summary>Lists that were answered as complete.</summary>
+    /// <summary>Key listings that were returned as complete.</summary>
     public required int Lists { get; init; }
 
-    /// <summary>Lists that a node said it could not make.</summary>
+    /// <summary>Key listings that failed.</summary>
     public required int ListsRefused { get; init; }
 
-    /// <summary>Operations on sets, and on keys where the last write wins, that succeeded.</summary>
+    /// <summary>Successful operations on sets and last-write-wins keys.</summary>
     public required int SucceededBeside { get; init; }
 
-    /// <summary>Names that were written and taken away by one client; see <see cref="Chaos.FreshKeyClients"/>.</summary>
+    /// <summary>Fresh keys that one client wrote and then deleted; see <see cref="FreshKeyClients"/>.</summary>
     public required int Errands { get; init; }
 
-    /// <summary>Those whose first owner stood still when they were written.</summary>
+    /// <summary>Fresh keys that were written while their first owner was paused.</summary>
     public required int ErrandsWhileFrozen { get; init; }
 
-    /// <summary>How long the failure detector may take, in seconds.</summary>
+    /// <summary>The maximum failure detection time in seconds.</summary>
     public required double DetectionSeconds { get; init; }
 
     /// <summary>Operations that failed while there was no fault at all.</summary>
@@ -88,14 +88,14 @@ internal sealed record ChaosReport : IReport
     /// <inheritdoc cref="PacketsCarried"/>
     public long? PacketsLost { get; init; }
 
-    /// <summary>A sentence for everything that should not be.</summary>
+    /// <summary>One message per violation.</summary>
     public required IReadOnlyList<string> Findings { get; init; }
 
-    /// <summary>Whether all is as it should be.</summary>
+    /// <summary>Whether no violation was found.</summary>
     public bool IsClean => Findings.Count == 0;
 
     public static ChaosReport Of(
-        ChaosOptions options, Testbed bed, ClientHistories clients, (int All, int WhileFrozen) errands, IReadOnlyList<FaultFigures> faults,
+        ChaosOptions options, Testbed bed, ClientHistories clients, (int All, int WhileFrozen) freshKeys, IReadOnlyList<FaultFigures> faults,
         IReadOnlyList<HistoryLine> failedInCalm, ChaosVerdict verdict, IEnumerable<string> findings, (long Carried, long Lost)? packets)
     {
         var history = clients.Values;
@@ -104,7 +104,7 @@ internal sealed record ChaosReport : IReport
         {
             Seed = options.Seed,
             Nodes = options.Nodes,
-            LinkedNodes = options.Elsewhere > 0 ? options.Elsewhere : null,
+            LinkedNodes = options.LinkedNodes > 0 ? options.LinkedNodes : null,
             Where = bed.Description,
             Operations = history.Count,
             Succeeded = history.Count(static l => l.Succeeded),
@@ -119,8 +119,8 @@ internal sealed record ChaosReport : IReport
             Lists = clients.Lists.Count(static l => l.Names is not null),
             ListsRefused = clients.Lists.Count(static l => l.Names is null),
             SucceededBeside = clients.Sets.Concat(clients.Latest).Count(static l => l.Succeeded),
-            Errands = errands.All,
-            ErrandsWhileFrozen = errands.WhileFrozen,
+            Errands = freshKeys.All,
+            ErrandsWhileFrozen = freshKeys.WhileFrozen,
             DetectionSeconds = Fleet.Detection.TotalSeconds,
             FailedInCalm = failedInCalm.Count,
             PacketsCarried = packets?.Carried,
@@ -132,15 +132,15 @@ internal sealed record ChaosReport : IReport
             Findings =
             [
                 .. verdict.Findings, .. findings,
-                .. failedInCalm.Select(l => $"{Describe(l, start)} failed though nothing was wrong: {l.Error}"),
-                .. faults.SelectMany(f => f.Unexcused.Select(l => $"{Describe(l, start)} failed during \"{f.Window.Kind}\" though a quorum was there: {l.Error}")),
+                .. failedInCalm.Select(l => $"{Describe(l, start)} failed while no fault was active: {l.Error}"),
+                .. faults.SelectMany(f => f.Unexcused.Select(l => $"{Describe(l, start)} failed during \"{f.Window.Kind}\" although a quorum was reachable: {l.Error}")),
             ],
         };
     }
 
     public string ToJson() => JsonSerializer.Serialize(this, Format);
 
-    /// <summary>The report for people.</summary>
+    /// <summary>Formats the report as lines of text.</summary>
     public IEnumerable<string> Describe()
     {
         yield return "";
@@ -156,8 +156,8 @@ internal sealed record ChaosReport : IReport
         yield return $"lost {Lost}, returned {Returned}, doubled {Doubled}, outlived {Outlived}, lists lacking {ListsLacking}, "
             + $"resurrected {Resurrected}, diverged {Diverged}, failed in calm {FailedInCalm}, "
             + $"failed unexcused {Faults.Sum(static f => f.FailedUnexcused)}; seed {Seed}";
-        foreach (var finding in Findings.Take(MostShown)) yield return finding;
-        if (Findings.Count > MostShown) yield return $"... and {Findings.Count - MostShown} more, in the report.";
+        foreach (var finding in Findings.Take(MaxFindingsShown)) yield return finding;
+        if (Findings.Count > MaxFindingsShown) yield return $"... and {Findings.Count - MaxFindingsShown} more, in the report.";
         yield return IsClean ? "clean" : $"{Findings.Count} findings";
     }
 

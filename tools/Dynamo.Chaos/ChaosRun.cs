@@ -5,52 +5,51 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>One run: nodes, load, faults, rest, and what the checkers make of it.</summary>
+/// <summary>
+/// Runs one chaos test: starts nodes, injects faults under load, awaits convergence and checks the results.
+/// </summary>
 internal static class ChaosRun
 {
     private const string LatestType = "latest";
-    private static readonly TimeSpan CalmAtFirst = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(8);
 
-    /// <summary>Carries it out.</summary>
-    /// <param name="options">What to do.</param>
-    /// <param name="bed">Where the nodes live.</param>
-    /// <param name="run">The folder for the nodes' data.</param>
-    /// <param name="say">Takes a line for who watches.</param>
-    /// <param name="cancel">Ends it early, without a report.</param>
-    public static async Task<ChaosReport> Run(ChaosOptions options, Testbed bed, string run, Action<string> say, CancellationToken cancel)
+    /// <summary>
+    /// Runs the test with node data in the directory <paramref name="run"/>. Cancellation produces no report.
+    /// </summary>
+    public static async Task<ChaosReport> Run(ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
     {
         using var fleet = new Fleet(
-            bed, options.Nodes + options.Elsewhere, options.NodeProgram, run, options.Histories,
+            bed, options.Nodes + options.LinkedNodes, options.NodeProgram, run, options.Histories,
             // A journal, two snapshots and the final conversion need more space than one database.
-            diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.Elsewhere);
+            diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.LinkedNodes);
         fleet.Engine = options.Engine;
         var choices = options.Faults
             .Where(f => (!f.Network || bed.Switch is not null) && (!f.Disk || fleet.Disk(0).CanBeFilled)).ToList();
-        foreach (var left in options.Faults.Except(choices)) say($"Left out, since it is not possible here: {left.Name}.");
-        if (choices.Count == 0) throw new ChaosException("None of these faults is possible here.");
+        foreach (var left in options.Faults.Except(choices)) log($"Skipping a fault that this machine does not support: {left.Name}.");
+        if (choices.Count == 0) throw new ChaosException("This machine supports none of the selected faults.");
         int[] all = [.. Enumerable.Range(0, fleet.Count)];
         foreach (var node in all) fleet.Start(node);
         await fleet.WhenConnected(cancel);
         var owners = await fleet.Owners();
 
         await fleet.MakeType(LatestType, """{"last_write_wins":true}""", cancel);
-        if (options.Elsewhere > 0) await FleetLink.Make(fleet, cancel);
+        if (options.LinkedNodes > 0) await FleetLink.Make(fleet, cancel);
 
         using var load = new LoadDrivers(fleet, Path.Combine(options.Histories, "history.jsonl"), keys: 200, perNode: 2);
         using var latest = new LoadDrivers(fleet, Path.Combine(options.Histories, "latest.jsonl"), keys: 20, perNode: 1, LatestType);
         using var sets = new SetLoad(fleet, Path.Combine(options.Histories, "sets.jsonl"));
         using var lists = new ListLoad(fleet, Path.Combine(options.Histories, "lists.jsonl"));
-        using var errands = new FreshKeyClients(fleet, owners, load, latest, LatestType, sets);
+        using var freshKeys = new FreshKeyClients(fleet, owners, load, latest, LatestType, sets);
         load.Start(options.Seed, options.ClientProgram, run, options.LongValues);
         latest.Start(options.Seed + 500, null, run);
         sets.Start(options.Seed);
         lists.Start(options.Seed);
-        errands.Start(options.Seed);
-        await Task.Delay(CalmAtFirst, cancel);
-        var nemesis = new Nemesis(fleet, choices, options.Seed, say);
-        await nemesis.Run(TimeSpan.FromMinutes(options.Minutes) - CalmAtFirst, cancel);
-        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), errands.Stop());
-        say("rest       load has ended; waiting until hints are delivered, owners compared and tombstones reaped");
+        freshKeys.Start(options.Seed);
+        await Task.Delay(WarmUp, cancel);
+        var nemesis = new Nemesis(fleet, choices, options.Seed, log);
+        await nemesis.Run(TimeSpan.FromMinutes(options.Minutes) - WarmUp, cancel);
+        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), freshKeys.Stop());
+        log("rest       load has ended; waiting until hints are delivered, owners compared and tombstones reaped");
         var findings = new List<string>(nemesis.Findings);
         await ConvergenceWaiter.Until(fleet, findings, cancel);
         var rested = HistoryLine.Now;
@@ -65,13 +64,13 @@ internal static class ChaosRun
         if (fleet.Engine != "sqlite") await ConvertToSqlite(fleet, cancel);
         var ending = Endings.Read(
             [.. all.Select(i => fleet.Disk(i).Folder)], owners, SharedLoadState.Bucket, clients.Values.Select(static l => l.Key).Distinct().Order(StringComparer.Ordinal));
-        // What is written in one cluster is in the other a moment later, and lists do not wait for it.
-        IReadOnlyList<FaultWindow> windows = options.Elsewhere == 0 ? nemesis.Windows
+        // Cross-cluster replication is asynchronous, so for listings the clusters count as partitioned throughout.
+        IReadOnlyList<FaultWindow> windows = options.LinkedNodes == 0 ? nemesis.Windows
             : [.. nemesis.Windows, new FaultWindow("way", "from one cluster to the other", 0, 0, rested, rested, []) { Apart = fleet.Clusters[1] }];
         var verdict = ChaosVerdict.Of(clients, ending, windows, fleet.Contexts);
         var (faults, failedInCalm) = Availability.Judge(
             [.. clients.Values.Where(static l => l.AtTheEnd is not true)], nemesis.Windows, Fleet.Detection);
-        return ChaosReport.Of(options, bed, clients, errands.Counts, faults, failedInCalm, verdict, findings, bed.Switch?.Counts);
+        return ChaosReport.Of(options, bed, clients, freshKeys.Counts, faults, failedInCalm, verdict, findings, bed.Switch?.Counts);
     }
 
     // The checkers read SQLite stores. One node runs at a time, so that none can repair what another's journal lacks.

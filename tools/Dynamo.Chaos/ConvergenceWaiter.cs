@@ -8,29 +8,32 @@ internal static class ConvergenceWaiter
 {
     private static readonly TimeSpan ConvergenceTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Waits until hints are delivered, owners have been compared, linked clusters know the same and tombstones are gone; what never comes is a finding.</summary>
+    /// <summary>
+    /// Waits for hinted handoff, anti-entropy, cross-cluster replication and tombstone reaping to finish. Each timeout
+    /// is added to the findings.
+    /// </summary>
     public static async Task Until(Fleet fleet, List<string> findings, CancellationToken cancel)
     {
-        await BothKnowAll();
-        await Reach(fleet, "hints", findings, static (_, status) => status.GetProperty("hints").EnumerateObject().Sum(static h => h.Value.GetInt64()), cancel);
+        await WhenReplicated();
+        await WaitForZero(fleet, "hints", findings, static (_, status) => status.GetProperty("hints").EnumerateObject().Sum(static h => h.Value.GetInt64()), cancel);
         var compared = new Dictionary<int, long>();
         for (var node = 0; node < fleet.Count; node++)
         {
             if (await fleet.Post(node, "/admin/repair") is not { } begun)
-                throw new ChaosException($"{Testbed.NameOf(node)} does not take the request for a repair.");
+                throw new ChaosException($"{Testbed.NameOf(node)} did not accept the repair request.");
             compared[node] = begun.GetProperty("exchanges").GetInt64() + begun.GetProperty("pairs_of_repair").GetInt64();
         }
 
-        await Reach(fleet, "pairs to compare", findings, (node, status) => Math.Max(0, compared[node] - status.GetProperty("exchanges").GetInt64()), cancel);
-        // What owners have learned just now may be news to the other cluster.
-        await BothKnowAll();
-        await Reach(fleet, "tombstones", findings, static (_, status) => status.GetProperty("tombstones").GetInt64(), cancel);
+        await WaitForZero(fleet, "pairs to compare", findings, (node, status) => Math.Max(0, compared[node] - status.GetProperty("exchanges").GetInt64()), cancel);
+        // Repair may have produced changes that the other cluster has not received yet.
+        await WhenReplicated();
+        await WaitForZero(fleet, "tombstones", findings, static (_, status) => status.GetProperty("tombstones").GetInt64(), cancel);
 
-        Task BothKnowAll() => fleet.Clusters.Count == 1 ? Task.CompletedTask
-            : Reach(fleet, "keys or partitions for the other cluster", findings, static (_, status) => FleetLink.Left(status), cancel, "/admin/link");
+        Task WhenReplicated() => fleet.Clusters.Count == 1 ? Task.CompletedTask
+            : WaitForZero(fleet, "keys or partitions for the other cluster", findings, static (_, status) => FleetLink.Left(status), cancel, "/admin/link");
     }
 
-    private static async Task Reach(
+    private static async Task WaitForZero(
         Fleet fleet, string what, List<string> findings, Func<int, JsonElement, long> left, CancellationToken cancel, string path = "/admin/node")
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -40,7 +43,7 @@ internal static class ConvergenceWaiter
             var remaining = 0L;
             try
             {
-                while (await fleet.Ask(node, path) is not { } status || (remaining = left(node, status)) > 0)
+                while (await fleet.Get(node, path) is not { } status || (remaining = left(node, status)) > 0)
                     await Task.Delay(200, limit.Token);
             }
             catch (OperationCanceledException) when (!cancel.IsCancellationRequested)

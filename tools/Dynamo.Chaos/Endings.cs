@@ -5,14 +5,10 @@ using Dynamo.Storage;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Looks into the stores of nodes that have stopped: what lies there no get has repaired.</summary>
+/// <summary>Reads the stores of stopped nodes directly, so that read repair cannot hide divergence.</summary>
 internal static class Endings
 {
-    /// <summary>Reads what the owners hold of some keys.</summary>
-    /// <param name="folders">Each node's folder.</param>
-    /// <param name="owners">Who owns them.</param>
-    /// <param name="bucket">The keys' bucket.</param>
-    /// <param name="names">Their names.</param>
+    /// <summary>Reads every owner's record of the named keys, given each node's data directory.</summary>
     public static RunEnding Read(IReadOnlyList<string> folders, Ownership owners, string bucket, IEnumerable<string> names)
     {
         var stores = new SortedDictionary<string, SqliteEngine>(StringComparer.Ordinal);
@@ -25,7 +21,7 @@ internal static class Endings
         }
         catch (StorageOpenException fault)
         {
-            throw new ChaosException($"A store that was closed in order cannot be opened: {fault.Message}");
+            throw new ChaosException($"A store that was closed cleanly cannot be opened: {fault.Message}");
         }
         finally
         {

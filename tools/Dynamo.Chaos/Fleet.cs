@@ -11,16 +11,16 @@ namespace Dynamo.Chaos;
 /// <summary>Starts, kills, pauses and queries the node processes of a run.</summary>
 internal sealed class Fleet : IDisposable
 {
-    /// <summary>How the nodes are set: what a run must know is written here and not read from them.</summary>
+    /// <summary>Timing settings that are passed to the nodes and also determine <see cref="Detection"/>.</summary>
     public static readonly TimeSpan PingEvery = TimeSpan.FromMilliseconds(500), ReplicaTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How many pings in a row a node must miss.</summary>
+    /// <summary>The number of consecutive missed pings after which a node is suspected.</summary>
     public const int SuspectAfter = 5;
 
-    /// <summary>How many nodes a get or a put needs: R and W of N = 3.</summary>
+    /// <summary>The read and write quorum (R and W), with N = 3.</summary>
     public const int Quorum = 2;
 
-    /// <summary>How many partitions the ring has.</summary>
+    /// <summary>The number of ring partitions.</summary>
     public const int Partitions = 64;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(3);
@@ -31,25 +31,25 @@ internal sealed class Fleet : IDisposable
     private readonly SmallDisk[] _disks;
     private readonly HttpClient _http;
 
-    /// <summary>A fleet none of whose nodes runs yet.</summary>
-    /// <param name="bed">Where they live.</param>
-    /// <param name="nodes">How many.</param>
-    /// <param name="program">Their program.</param>
-    /// <param name="root">The folder for their data.</param>
-    /// <param name="logs">Where what they print is kept.</param>
-    /// <param name="diskMegabytes">How much each can store.</param>
-    /// <param name="elsewhere">How many of them, the last ones, are a cluster of their own.</param>
-    public Fleet(Testbed bed, int nodes, string program, string root, string logs, int diskMegabytes, int elsewhere = 0)
+    /// <summary>Creates the nodes' disks without starting any node.</summary>
+    /// <param name="bed">The network environment.</param>
+    /// <param name="nodes">The total number of nodes.</param>
+    /// <param name="program">The path of the node's DLL.</param>
+    /// <param name="root">The parent of the data directories.</param>
+    /// <param name="logs">The directory for node logs.</param>
+    /// <param name="diskMegabytes">The size of each node's disk.</param>
+    /// <param name="linkedNodes">The number of nodes, counted from the end, that form a second cluster.</param>
+    public Fleet(Testbed bed, int nodes, string program, string root, string logs, int diskMegabytes, int linkedNodes = 0)
     {
         (_bed, _program, _logs) = (bed, program, logs);
         int[] all = [.. Enumerable.Range(0, nodes)];
-        Clusters = elsewhere == 0 ? [all] : [all[..^elsewhere], all[^elsewhere..]];
+        Clusters = linkedNodes == 0 ? [all] : [all[..^linkedNodes], all[^linkedNodes..]];
         _processes = new Process?[nodes];
         _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
         _http = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(5) };
     }
 
-    /// <summary>The longest that a node may take to notice that another one is silent.</summary>
+    /// <summary>The maximum time to detect an unresponsive node.</summary>
     public static TimeSpan Detection => (PingEvery * SuspectAfter) + ReplicaTimeout;
 
     public int Count => _processes.Length;
@@ -57,7 +57,7 @@ internal sealed class Fleet : IDisposable
     /// <summary>The nodes of each cluster: of one, or of two that are linked.</summary>
     public IReadOnlyList<int[]> Clusters { get; }
 
-    /// <summary>Reads the contexts of all nodes.</summary>
+    /// <summary>A codec that decodes the contexts of every cluster.</summary>
     public ContextCodec Contexts
     {
         get
@@ -67,10 +67,10 @@ internal sealed class Fleet : IDisposable
         }
     }
 
-    /// <summary>The nodes of a node's cluster, itself among them.</summary>
+    /// <summary>Returns all nodes of the cluster that contains a node.</summary>
     public int[] ClusterOf(int node) => Clusters.First(cluster => cluster.Contains(node));
 
-    public Testbed Bed => _bed;
+    public Testbed Testbed => _bed;
 
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; } = "sqlite";
@@ -78,7 +78,7 @@ internal sealed class Fleet : IDisposable
     /// <summary>A node's disk.</summary>
     public SmallDisk Disk(int node) => _disks[node];
 
-    /// <summary>Whether its process runs, be it stopped or not.</summary>
+    /// <summary>Returns whether a node's process exists, even if it is paused.</summary>
     public bool IsAlive(int node) => _processes[node] is { HasExited: false };
 
     /// <summary>Starts a node.</summary>
@@ -90,25 +90,25 @@ internal sealed class Fleet : IDisposable
         {
             StartInfo = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true },
         };
-        process.OutputDataReceived += (_, line) => Keep(node, line.Data);
-        process.ErrorDataReceived += (_, line) => Keep(node, line.Data);
+        process.OutputDataReceived += (_, line) => AppendLog(node, line.Data);
+        process.ErrorDataReceived += (_, line) => AppendLog(node, line.Data);
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         _processes[node] = process;
     }
 
-    /// <summary>The node that stands still; null when none does.</summary>
+    /// <summary>The paused node, or null if there is none.</summary>
     public int? Frozen { get; private set; }
 
-    /// <summary>Lets a node stand still: its sockets stay open, and nobody answers.</summary>
+    /// <summary>Pauses a node with SIGSTOP.</summary>
     public void Freeze(int node)
     {
         Signal(node, Kernel.SigStop);
         Frozen = node;
     }
 
-    /// <summary>Lets it go on.</summary>
+    /// <summary>Resumes a paused node.</summary>
     public void Thaw(int node)
     {
         Frozen = null;
@@ -121,7 +121,7 @@ internal sealed class Fleet : IDisposable
         if (IsAlive(node)) Kernel.Signal(_processes[node]!.Id, signal);
     }
 
-    /// <summary>Kills a node as a crash does.</summary>
+    /// <summary>Kills a node with SIGKILL.</summary>
     public async Task Kill(int node)
     {
         if (!IsAlive(node)) return;
@@ -129,7 +129,7 @@ internal sealed class Fleet : IDisposable
         await _processes[node]!.WaitForExitAsync();
     }
 
-    /// <summary>Ends a node in order; the exit code.</summary>
+    /// <summary>Stops a node gracefully and returns its exit code.</summary>
     public async Task<int> Terminate(int node)
     {
         Signal(node, Kernel.SigTerm);
@@ -152,7 +152,7 @@ internal sealed class Fleet : IDisposable
             foreach (var node in nodes)
             {
                 if (!IsAlive(node)) throw new ChaosException($"{Testbed.NameOf(node)} exited unexpectedly; its log is {LogOf(node)}.");
-                if (await Ask(node, "/admin/cluster") is not { } answer) return false;
+                if (await Get(node, "/admin/cluster") is not { } answer) return false;
                 if (answer.GetProperty("membership") is not { ValueKind: JsonValueKind.Object } membership) return false;
                 var reached = membership.GetProperty("nodes").EnumerateArray()
                     .Where(static n => n.GetProperty("reachable").GetBoolean()).Select(static n => n.GetProperty("name").GetString()!);
@@ -163,7 +163,7 @@ internal sealed class Fleet : IDisposable
         }, $"not all of {string.Join(", ", names)} reach each other", cancel);
     }
 
-    /// <summary>Waits for a condition, for a generous time.</summary>
+    /// <summary>Polls a condition. On timeout, throws with <paramref name="otherwise"/> in the message.</summary>
     public static async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -178,20 +178,24 @@ internal sealed class Fleet : IDisposable
         }
     }
 
-    /// <summary>What a node says is wrong with its store, empty for nothing; null when it does not answer.</summary>
+    /// <summary>
+    /// Returns a node's storage error as reported ("" if healthy), or null if the node does not respond.
+    /// </summary>
     public async Task<string?> StorageError(int node) =>
-        await Ask(node, "/admin/node") is { } answer ? answer.GetProperty("storage").GetProperty("error").GetString() ?? "" : null;
+        await Get(node, "/admin/node") is { } answer ? answer.GetProperty("storage").GetProperty("error").GetString() ?? "" : null;
 
-    /// <summary>Who owns what.</summary>
+    /// <summary>Reads the ring of each cluster.</summary>
     public async Task<Ownership> Owners()
     {
         var rings = new List<string[]>();
         foreach (var cluster in Clusters)
-            rings.Add([.. (await Ask(cluster[0], "/admin/ring"))!.Value.GetProperty("owners").EnumerateArray().Select(static o => o.GetString()!)]);
+            rings.Add([.. (await Get(cluster[0], "/admin/ring"))!.Value.GetProperty("owners").EnumerateArray().Select(static o => o.GetString()!)]);
         return new Ownership(rings);
     }
 
-    /// <summary>Lets a node be filled by the others, as an administrator does, until it says that it was compared with all of them.</summary>
+    /// <summary>
+    /// Repairs a node and waits until it has completed an anti-entropy exchange with every other owner.
+    /// </summary>
     public Task Fill(int node, CancellationToken cancel)
     {
         (long Pairs, long Before)? begun = null;
@@ -204,16 +208,16 @@ internal sealed class Fleet : IDisposable
                 return false;
             }
 
-            if (await Ask(node, "/admin/repair") is not { } progress || progress.GetProperty("pairs_left").GetInt64() > 0) return false;
-            // It passes over whom it cannot reach, and does not count them.
+            if (await Get(node, "/admin/repair") is not { } progress || progress.GetProperty("pairs_left").GetInt64() > 0) return false;
+            // A repair skips unreachable peers without counting them, so start again if any were skipped.
             if (progress.GetProperty("exchanges").GetInt64() - begun.Value.Before >= begun.Value.Pairs) return true;
             begun = null;
             return false;
         }, $"{Testbed.NameOf(node)} has not been compared with all other owners", cancel);
     }
 
-    /// <summary>A node's answer to a GET; null while there is none.</summary>
-    public async Task<JsonElement?> Ask(int node, string path)
+    /// <summary>Sends a GET and returns the JSON response, or null on failure.</summary>
+    public async Task<JsonElement?> Get(int node, string path)
     {
         try
         {
@@ -226,7 +230,7 @@ internal sealed class Fleet : IDisposable
         }
     }
 
-    /// <summary>A node's answer to a POST, without a body unless one is given; null while there is none.</summary>
+    /// <summary>Sends a POST with an optional JSON body and returns the JSON response, or null on failure.</summary>
     public async Task<JsonElement?> Post(int node, string path, object? body = null)
     {
         try
@@ -242,13 +246,12 @@ internal sealed class Fleet : IDisposable
         }
     }
 
-    /// <summary>Sends a body to a node; the status, 0 for no answer, and what it said.</summary>
+    /// <summary>Sends a PUT and returns the status code (0 if there was no response) and the body.</summary>
     public Task<(int Status, string Body)> Put(int node, string path, HttpContent body) => Send(HttpMethod.Put, node, path, body);
 
-    /// <summary>Makes a bucket type in every cluster, and waits until every node knows it.</summary>
-    /// <param name="name">Its name.</param>
-    /// <param name="properties">Its properties, in JSON.</param>
-    /// <param name="cancel">Ends the waiting.</param>
+    /// <summary>
+    /// Creates a bucket type with JSON properties in every cluster and waits until all nodes have it.
+    /// </summary>
     public async Task MakeType(string name, string properties, CancellationToken cancel)
     {
         foreach (var cluster in Clusters)
@@ -258,9 +261,9 @@ internal sealed class Fleet : IDisposable
         }
 
         for (var node = 0; node < Count; node++)
-            await Until(async () => await Ask(node, $"/types/{name}/props") is not null, $"{Testbed.NameOf(node)} does not know the bucket type {name}", cancel);
+            await Until(async () => await Get(node, $"/types/{name}/props") is not null, $"{Testbed.NameOf(node)} does not know the bucket type {name}", cancel);
 
-        // A young cluster refuses, until all nodes have said that they know of types.
+        // A new cluster rejects this until all nodes have reported support for bucket types.
         Task Change(int node, string what, string json) => Until(async () =>
         {
             using var body = new StringContent(json, Encoding.UTF8, "application/json");
@@ -282,10 +285,10 @@ internal sealed class Fleet : IDisposable
         }
     }
 
-    /// <summary>Where what a node prints is kept.</summary>
+    /// <summary>Returns the path of a node's log.</summary>
     public string LogOf(int node) => Path.Combine(_logs, Testbed.NameOf(node) + ".log");
 
-    /// <summary>Ends whatever still runs, and lets go of the disks.</summary>
+    /// <summary>Kills the remaining processes and unmounts the disks.</summary>
     public void Dispose()
     {
         for (var node = 0; node < Count; node++)
@@ -300,7 +303,7 @@ internal sealed class Fleet : IDisposable
         _http.Dispose();
     }
 
-    private void Keep(int node, string? line)
+    private void AppendLog(int node, string? line)
     {
         if (line is null) return;
         lock (_disks[node])
@@ -328,7 +331,7 @@ internal sealed class Fleet : IDisposable
             $"dynamo.requests.replica-timeout={ReplicaTimeout.TotalMilliseconds}ms",
             $"dynamo.failure-detector.ping-every={PingEvery.TotalMilliseconds}ms",
             $"dynamo.failure-detector.suspect-after={SuspectAfter}",
-            // So often that in a few minutes tombstones do go, and owners are compared between two faults.
+            // Short intervals, so that tombstones are reaped within a run and anti-entropy runs between faults.
             "dynamo.tombstones.reap-after=5s",
             "dynamo.anti-entropy.round=30s",
             "dynamo.anti-entropy.after-return=5s",

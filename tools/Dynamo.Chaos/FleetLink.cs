@@ -3,12 +3,12 @@ using System.Text.Json;
 
 namespace Dynamo.Chaos;
 
-/// <summary>The link between the two clusters of a fleet, made and changed as an administrator does it: on both sides.</summary>
+/// <summary>Manages the link between a fleet's two clusters through the admin API of both.</summary>
 internal static class FleetLink
 {
     private const string Name = "elsewhere";
 
-    /// <summary>Links the clusters, and waits until every node hears the other one.</summary>
+    /// <summary>Links the clusters and waits until every node is connected to the remote cluster.</summary>
     public static async Task Make(Fleet fleet, CancellationToken cancel)
     {
         var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
@@ -16,7 +16,7 @@ internal static class FleetLink
         {
             var there = fleet.Clusters.First(other => other != cluster)[0];
             await Change(fleet, cluster[0], "add", static link => link.ValueKind == JsonValueKind.Object, async () =>
-                await fleet.Ask(there, "/admin/link") is not { } other ? null : new
+                await fleet.Get(there, "/admin/link") is not { } other ? null : new
                 {
                     name = Name,
                     cluster = other.GetProperty("id").GetString(),
@@ -25,10 +25,10 @@ internal static class FleetLink
                 }, cancel);
         }
 
-        await WhenHeard(fleet, cancel);
+        await WhenLinkConnected(fleet, cancel);
     }
 
-    /// <summary>Lets writes wait on both sides, or go on.</summary>
+    /// <summary>Pauses or resumes replication on both sides.</summary>
     public static async Task Pause(Fleet fleet, bool isPaused, CancellationToken cancel)
     {
         foreach (var cluster in fleet.Clusters)
@@ -37,30 +37,34 @@ internal static class FleetLink
                 static () => Task.FromResult<object?>(new { name = Name }), cancel);
     }
 
-    /// <summary>Waits until no node knows of anything that keeps the link from working; at once where there is none.</summary>
-    public static async Task WhenHeard(Fleet fleet, CancellationToken cancel)
+    /// <summary>
+    /// Waits until no node reports a problem with the link. Returns immediately for a single cluster.
+    /// </summary>
+    public static async Task WhenLinkConnected(Fleet fleet, CancellationToken cancel)
     {
         if (fleet.Clusters.Count == 1) return;
         for (var node = 0; node < fleet.Count; node++)
             await Fleet.Until(
-                async () => await fleet.Ask(node, "/admin/link") is { } answer && IsWell(answer.GetProperty("link")),
-                $"{Beds.Testbed.NameOf(node)} does not hear the other cluster", cancel);
+                async () => await fleet.Get(node, "/admin/link") is { } answer && IsHealthy(answer.GetProperty("link")),
+                $"{Beds.Testbed.NameOf(node)} is not connected to the other cluster", cancel);
     }
 
-    /// <summary>What a node has still to bring to the other cluster, in keys and partitions, from its answer to <c>/admin/link</c>; 0 for nothing.</summary>
+    /// <summary>
+    /// Returns the keys and partitions that a node has yet to replicate, given its <c>/admin/link</c> response.
+    /// </summary>
     public static long Left(JsonElement answer)
     {
         var link = answer.GetProperty("link");
-        return link.GetProperty("behind_keys").GetInt64() + link.GetProperty("partitions_to_compare").GetInt64() + (IsWell(link) ? 0 : 1);
+        return link.GetProperty("behind_keys").GetInt64() + link.GetProperty("partitions_to_compare").GetInt64() + (IsHealthy(link) ? 0 : 1);
     }
 
-    private static bool IsWell(JsonElement link) => link.ValueKind == JsonValueKind.Object && link.GetProperty("problem").ValueKind == JsonValueKind.Null;
+    private static bool IsHealthy(JsonElement link) => link.ValueKind == JsonValueKind.Object && link.GetProperty("problem").ValueKind == JsonValueKind.Null;
 
-    // An answer may be lost, so it is the state that counts.
+    // A response may be lost, so check the resulting state instead.
     private static Task Change(
-        Fleet fleet, int node, string verb, Predicate<JsonElement> isSo, Func<Task<object?>> body, CancellationToken cancel) => Fleet.Until(async () =>
+        Fleet fleet, int node, string verb, Predicate<JsonElement> isApplied, Func<Task<object?>> body, CancellationToken cancel) => Fleet.Until(async () =>
     {
-        if (await fleet.Ask(node, "/admin/link") is { } before && isSo(before.GetProperty("link"))) return true;
+        if (await fleet.Get(node, "/admin/link") is { } before && isApplied(before.GetProperty("link"))) return true;
         if (await body() is { } json) await fleet.Post(node, $"/admin/link/{verb}", json);
         return false;
     }, $"{Beds.Testbed.NameOf(node)} does not {verb} the link", cancel);

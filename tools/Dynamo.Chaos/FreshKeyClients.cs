@@ -17,16 +17,16 @@ internal sealed class FreshKeyClients(
     private readonly List<Task> _clients = [];
     private int _names, _all, _frozen;
 
-    /// <summary>How many were begun, and how many of them while the first owner stood still.</summary>
+    /// <summary>The number of keys started, and how many of them while their first owner was paused.</summary>
     public (int All, int WhileFrozen) Counts => (_all, _frozen);
 
-    /// <summary>Lets them begin.</summary>
+    /// <summary>Starts the clients.</summary>
     public void Start(ulong seed)
     {
         for (var i = 0; i < Clients; i++) _clients.Add(Act($"errand{i + 1}", new Prng(seed ^ (ulong)(0xE44A + i))));
     }
 
-    /// <summary>Stops them and waits for what is under way.</summary>
+    /// <summary>Stops the clients and waits for requests in flight.</summary>
     public async Task Stop()
     {
         await _stop.CancelAsync();
@@ -89,7 +89,7 @@ internal sealed class FreshKeyClients(
             await client[Any(random)].Remove(name, element, shown.Context);
     }
 
-    // A name that nobody has, and the node that is asked first.
+    // Picks an unused key name and the node that receives the first request.
     private (string Name, int First) Draw(Func<string, Key> key, Prng random, int? frozen)
     {
         while (true)

@@ -2,14 +2,13 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>What many clients note at once, in memory and in a file.</summary>
-/// <param name="path">The file.</param>
+/// <summary>A thread-safe log of completed operations, kept in memory and in a file.</summary>
 internal sealed class History(string path) : IDisposable
 {
     private readonly StreamWriter _file = new(path);
     private readonly List<HistoryLine> _lines = [];
 
-    /// <summary>Everything that has ended so far.</summary>
+    /// <summary>The operations completed so far.</summary>
     public IReadOnlyCollection<HistoryLine> Lines
     {
         get

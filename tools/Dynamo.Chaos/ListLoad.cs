@@ -5,7 +5,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>A client that lists all keys again and again, at any node.</summary>
+/// <summary>A client that repeatedly lists all keys at a random node.</summary>
 internal sealed class ListLoad : IDisposable
 {
     private const int PauseMilliseconds = 500;
@@ -16,30 +16,28 @@ internal sealed class ListLoad : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task _client = Task.CompletedTask;
 
-    /// <summary>A client that has not begun.</summary>
-    /// <param name="fleet">Whom it asks.</param>
-    /// <param name="path">The file of its history.</param>
+    /// <summary>Prepares the client, which writes its history to <paramref name="path"/>.</summary>
     public ListLoad(Fleet fleet, string path)
     {
         _fleet = fleet;
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
+        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
         _file = new StreamWriter(path);
     }
 
-    /// <summary>Every list; to be asked for when the client has stopped.</summary>
+    /// <summary>All listings. Read this only after the client has stopped.</summary>
     public IReadOnlyCollection<ListLine> Lists => _lists;
 
-    /// <summary>Lets it begin.</summary>
+    /// <summary>Starts the client.</summary>
     public void Start(ulong seed) => _client = Act(new Prng(seed));
 
-    /// <summary>Stops it and waits for what is under way.</summary>
+    /// <summary>Stops the client and waits for the request in flight.</summary>
     public async Task Stop()
     {
         await _stop.CancelAsync();
         await _client;
     }
 
-    /// <summary>Asks every node for a list, when everything has healed.</summary>
+    /// <summary>Makes a final listing at every node, after all faults have healed.</summary>
     public async Task ListEverything()
     {
         for (var node = 0; node < _fleet.Count; node++) await List(node, atTheEnd: true);
@@ -70,7 +68,7 @@ internal sealed class ListLoad : IDisposable
         string? error = null;
         try
         {
-            var url = $"{_fleet.Bed.Url(node)}/buckets/{SharedLoadState.Bucket}/keys?keys=true";
+            var url = $"{_fleet.Testbed.Url(node)}/buckets/{SharedLoadState.Bucket}/keys?keys=true";
             using var response = await _http.GetAsync(new Uri(url));
             var body = await response.Content.ReadAsStringAsync();
             if (response.IsSuccessStatusCode)

@@ -6,25 +6,25 @@ using Dynamo.Testing.Load;
 namespace Dynamo.Chaos;
 
 /// <summary>Injects faults one at a time, chosen from the seed, until the time is up.</summary>
-/// <param name="fleet">To whom.</param>
-/// <param name="choices">The kinds that may be drawn; every kind has had its turns before any has more.</param>
-/// <param name="seed">What order, nodes and times are drawn from.</param>
-/// <param name="log">Takes a line for who watches.</param>
+/// <param name="fleet">The nodes under test.</param>
+/// <param name="choices">The kinds of fault. Each is used its share of times before any is repeated.</param>
+/// <param name="seed">The seed for the order, targets and durations.</param>
+/// <param name="log">Receives progress messages.</param>
 internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, ulong seed, Action<string> log)
 {
-    // Longer than the failure detector needs, so that most of each fault is time in which nothing may fail.
+    // Faults outlast the failure detection time, so that no request may fail during most of each fault.
     private const int ShortestSeconds = 8, LongestSeconds = 12;
     private readonly Prng _random = new(seed);
     private readonly List<FaultWindow> _windows = [];
     private readonly List<string> _findings = [];
 
-    /// <summary>What happened, in order.</summary>
+    /// <summary>The injected faults, in order.</summary>
     public IReadOnlyList<FaultWindow> Windows => _windows;
 
-    /// <summary>What faults found wrong themselves.</summary>
+    /// <summary>Violations that the faults themselves observed.</summary>
     public IReadOnlyList<string> Findings => _findings;
 
-    /// <summary>Goes on until the time is over; the fault of that moment ends in order.</summary>
+    /// <summary>Injects faults for the given time. The last fault still heals normally.</summary>
     public async Task Run(TimeSpan time, CancellationToken cancel)
     {
         var end = DateTime.UtcNow + time;
@@ -39,29 +39,29 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
             var calm = Fleet.Detection + TimeSpan.FromSeconds(1 + _random.Below(2));
             var rest = end - DateTime.UtcNow - calm;
             if (usual > rest) return;
-            if (fault.Lasting > rest) continue;
-            await Inject(choice, fault, fault.Lasting ?? usual, cancel);
+            if (fault.Duration > rest) continue;
+            await Inject(choice, fault, fault.Duration ?? usual, cancel);
             await Task.Delay(calm, cancel);
             await fault.Recover(fleet, cancel);
         }
     }
 
-    private async Task Inject(FaultChoice choice, Fault fault, TimeSpan lasting, CancellationToken cancel)
+    private async Task Inject(FaultChoice choice, Fault fault, TimeSpan duration, CancellationToken cancel)
     {
         var began = HistoryLine.Now;
         log($"{choice.Name,-10} {fault.Description}");
         await fault.Begin(fleet, cancel);
         var happened = HistoryLine.Now;
-        await Task.Delay(lasting, cancel);
+        await Task.Delay(duration, cancel);
         var healing = HistoryLine.Now;
         await fault.End(fleet, cancel);
         await fleet.WhenConnected(cancel);
-        await FleetLink.WhenHeard(fleet, cancel);
+        await FleetLink.WhenLinkConnected(fleet, cancel);
         _windows.Add(new FaultWindow(choice.Name, fault.Description, began, happened, healing, HistoryLine.Now, [.. fault.Silenced])
         {
-            LeavesNobody = fault.Silenced.Count == fleet.Count,
+            AllNodesUnavailable = fault.Silenced.Count == fleet.Count,
             Apart = fault.Apart,
-            TookDisk = fault.TakesDisk,
+            WipedDisk = fault.WipesDisk,
         });
         _findings.AddRange(fault.Findings);
     }

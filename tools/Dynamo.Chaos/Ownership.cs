@@ -3,8 +3,8 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Who owns which key; it stays so for a whole run.</summary>
-/// <param name="rings">The owner of each partition, for each cluster; all have as many partitions.</param>
+/// <summary>Maps keys to their owners. Ownership does not change during a run.</summary>
+/// <param name="rings">Each cluster's partition owners. All clusters have the same partition count.</param>
 internal sealed class Ownership(IReadOnlyList<string[]> rings)
 {
     private const int NVal = 3;
@@ -12,13 +12,13 @@ internal sealed class Ownership(IReadOnlyList<string[]> rings)
     /// <summary>The key's partition.</summary>
     public PartitionId PartitionOf(Key key) => PartitionId.Of(key.Position, rings[0].Length);
 
-    /// <summary>The nodes that own a key, cluster by cluster, the first one first.</summary>
+    /// <summary>Returns a key's owners in preference list order, cluster by cluster.</summary>
     public IReadOnlyList<string> OwnersOf(Key key) => [.. rings.SelectMany(owners =>
         Enumerable.Range(PartitionOf(key).Index, owners.Length).Select(p => owners[p % owners.Length]).Distinct().Take(NVal))];
 
-    /// <summary>Whether a node, from 0, is the first in its cluster that owns a key.</summary>
+    /// <summary>Returns whether a node (zero-based) is a key's first owner in its cluster.</summary>
     public bool IsFirst(int node, Key key) => rings.Any(owners => owners[PartitionOf(key).Index] == Testbed.NameOf(node));
 
-    /// <summary>Whether a node, from 0, owns a key.</summary>
+    /// <summary>Returns whether a node (zero-based) owns a key.</summary>
     public bool IsOwner(int node, Key key) => OwnersOf(key).Contains(Testbed.NameOf(node));
 }

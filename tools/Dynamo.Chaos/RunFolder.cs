@@ -2,33 +2,32 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Chaos;
 
-/// <summary>What a run came to.</summary>
+/// <summary>The result of a chaos run or set test.</summary>
 internal interface IReport
 {
-    /// <summary>Whether all is as it should be.</summary>
+    /// <summary>Whether the run passed.</summary>
     bool IsClean { get; }
 
-    /// <summary>For programs.</summary>
+    /// <summary>Serializes the report as JSON.</summary>
     string ToJson();
 
-    /// <summary>For people, line by line.</summary>
+    /// <summary>Formats the report as lines of text.</summary>
     IEnumerable<string> Describe();
 }
 
-/// <summary>The one folder for the nodes' data of the one run that a machine can have at a time.</summary>
+/// <summary>The data directory of a run, locked so that a machine has only one run at a time.</summary>
 internal sealed class RunFolder : IDisposable
 {
-    /// <summary>What the names of all namespaces of a run begin with.</summary>
+    /// <summary>The prefix of a run's network namespace names.</summary>
     public const string NamespacePrefix = "dynchaos";
 
     private readonly FileStream _lock;
 
     private RunFolder(FileStream held, string path) => (_lock, Path) = (held, path);
 
-    /// <summary>The folder.</summary>
     public string Path { get; }
 
-    /// <summary>Takes it, and removes what a run that was killed has left.</summary>
+    /// <summary>Locks the directory and cleans up after any run that was killed.</summary>
     public static RunFolder Take()
     {
         var root = System.IO.Path.Combine(System.IO.Path.GetTempPath().TrimEnd(System.IO.Path.DirectorySeparatorChar), "dynamo-chaos");
@@ -40,7 +39,7 @@ internal sealed class RunFolder : IDisposable
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new ChaosException($"Another run holds {root}, and there can be one at a time on a machine: {fault.Message}");
+            throw new ChaosException($"Another run holds {root}; wait for it to finish: {fault.Message}");
         }
 
         Leftovers.Remove(root, NamespacePrefix);

@@ -5,28 +5,26 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>A client of sets at one node. Elements are numbers: each is that of the add which put it in.</summary>
-/// <param name="name">What it is called in the history.</param>
-/// <param name="http">The connection.</param>
-/// <param name="url">The node's URL.</param>
-/// <param name="node">The node, from 0.</param>
-/// <param name="book">Gives numbers, and takes lines: an add is a put, a remove a delete.</param>
-internal sealed class SetClient(string name, HttpClient http, string url, int node, SharedLoadState book)
+/// <summary>
+/// A client of set CRDTs at one node. An element is the ID of the add that inserted it. The history records an add as a
+/// put and a remove as a delete.
+/// </summary>
+internal sealed class SetClient(string name, HttpClient http, string url, int node, SharedLoadState state)
 {
     /// <summary>The bucket of all sets.</summary>
     public const string Bucket = "sets";
 
-    /// <summary>Adds a new element; whether that was acknowledged.</summary>
+    /// <summary>Adds a new element and returns whether the add was acknowledged.</summary>
     public async Task<bool> Add(string set)
     {
-        var (id, began) = (book.NextId(), HistoryLine.Now);
+        var (id, began) = (state.NextId(), HistoryLine.Now);
         return Note(id, LoadKind.Put, set, began, await Update(set, new { add = Text(id) })).Succeeded;
     }
 
-    /// <summary>Removes an element as an answer showed it.</summary>
+    /// <summary>Removes an element, using the context of the read that returned it.</summary>
     public async Task Remove(string set, long element, string context)
     {
-        var (id, began) = (book.NextId(), HistoryLine.Now);
+        var (id, began) = (state.NextId(), HistoryLine.Now);
         var error = await Update(set, new { remove = Text(element), context });
         Note(id, LoadKind.Delete, set, began, error, given: element, context);
     }
@@ -34,13 +32,13 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
     /// <summary>Reads a set; null when that failed.</summary>
     public async Task<(IReadOnlyList<long> Elements, string Context)?> Read(string set, bool atTheEnd = false)
     {
-        var (id, began) = (book.NextId(), HistoryLine.Now);
+        var (id, began) = (state.NextId(), HistoryLine.Now);
         (IReadOnlyList<long> Elements, string Context)? shown = null;
         var error = await Send(async () =>
         {
             using var response = await http.GetAsync(Url(set));
             if ((int)response.StatusCode == 404) shown = ([], "");
-            else if (!response.IsSuccessStatusCode) return await Sentence(response);
+            else if (!response.IsSuccessStatusCode) return await ErrorMessage(response);
             else
             {
                 using var json = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
@@ -57,7 +55,7 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
     private Task<string?> Update(string set, object update) => Send(async () =>
     {
         using var response = await http.PostAsJsonAsync(Url(set), update);
-        return response.IsSuccessStatusCode ? null : await Sentence(response);
+        return response.IsSuccessStatusCode ? null : await ErrorMessage(response);
     });
 
     private static async Task<string?> Send(Func<Task<string?>> request)
@@ -72,7 +70,7 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
         }
     }
 
-    private static async Task<string> Sentence(HttpResponseMessage response) =>
+    private static async Task<string> ErrorMessage(HttpResponseMessage response) =>
         $"{(int)response.StatusCode} {(await response.Content.ReadAsStringAsync()).Trim()}";
 
     private HistoryLine Note(
@@ -95,7 +93,7 @@ internal sealed class SetClient(string name, HttpClient http, string url, int no
             Context = context,
             Shown = shown is { Count: > 0 } ? shown : null,
         };
-        book.Record(line);
+        state.Record(line);
         return line;
     }
 

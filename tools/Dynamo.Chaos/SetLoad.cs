@@ -4,44 +4,41 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos;
 
-/// <summary>Clients that share a few sets: each adds elements of its own, and removes some that it is shown.</summary>
+/// <summary>Clients that share a few sets. Each adds unique elements and removes some that it has read.</summary>
 internal sealed class SetLoad : IDisposable
 {
     private const int Sets = 5, PauseMilliseconds = 100;
     private readonly Fleet _fleet;
     private readonly HttpClient _http;
     private readonly History _history;
-    private readonly SharedLoadState _book;
+    private readonly SharedLoadState _state;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _clients = [];
 
-    /// <summary>Clients that have not begun.</summary>
-    /// <param name="fleet">Whom they ask.</param>
-    /// <param name="path">The file of the history.</param>
+    /// <summary>Prepares the load, which writes its history to <paramref name="path"/>.</summary>
     public SetLoad(Fleet fleet, string path)
     {
         _fleet = fleet;
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
+        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = LoadDrivers.RequestTimeout };
         _history = new History(path);
-        _book = new SharedLoadState(first: 1, step: 1, Sets, _history.Note);
+        _state = new SharedLoadState(first: 1, step: 1, Sets, _history.Note);
     }
 
-    /// <summary>Everything that has ended so far.</summary>
+    /// <summary>The operations completed so far.</summary>
     public IReadOnlyCollection<HistoryLine> History => _history.Lines;
 
-    /// <summary>Lets one begin at each node.</summary>
+    /// <summary>Starts one client per node.</summary>
     public void Start(ulong seed)
     {
         for (var node = 0; node < _fleet.Count; node++)
             _clients.Add(Act(Client($"sets{node + 1}")[node], new Prng(seed ^ (ulong)(0x5E7 + node))));
     }
 
-    /// <summary>One more client, which is told what to do; for each node by which it may ask.</summary>
-    /// <param name="name">What it is called in the history.</param>
+    /// <summary>Creates a caller-driven client for each node, all with the same name in the history.</summary>
     public SetClient[] Client(string name) =>
-        [.. Enumerable.Range(0, _fleet.Count).Select(node => new SetClient(name, _http, _fleet.Bed.Url(node), node, _book))];
+        [.. Enumerable.Range(0, _fleet.Count).Select(node => new SetClient(name, _http, _fleet.Testbed.Url(node), node, _state))];
 
-    /// <summary>Stops them and waits for what is under way.</summary>
+    /// <summary>Stops the clients and waits for requests in flight.</summary>
     public async Task Stop()
     {
         await _stop.CancelAsync();

@@ -7,19 +7,19 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos;
 
-/// <summary>What one half of the set test came to.</summary>
-/// <param name="Bucket">How the bucket resolves.</param>
+/// <summary>The result of the set test for one bucket.</summary>
+/// <param name="Bucket">The bucket's conflict resolution strategy.</param>
 /// <param name="Adds">Adds that clients tried.</param>
 /// <param name="Acknowledged">Those that were acknowledged.</param>
 /// <param name="Lost">Acknowledged adds that are not in the set at the end.</param>
-/// <param name="FailedInPartition">Adds that failed while the network was cut.</param>
-/// <param name="Differing">Nodes that show another set than the first one at the end.</param>
+/// <param name="FailedInPartition">Adds that failed during the partition.</param>
+/// <param name="Differing">The number of nodes whose final set differs from the last node's.</param>
 internal sealed record SetFigures(string Bucket, int Adds, int Acknowledged, IReadOnlyList<int> Lost, int FailedInPartition, int Differing);
 
-/// <summary>What both halves came to.</summary>
+/// <summary>The results of the set test with siblings and with last-write-wins.</summary>
 internal sealed record SetReport(ulong Seed, string Where, bool WasCut, SetFigures Siblings, SetFigures LastWriteWins) : IReport
 {
-    /// <remarks>Last-write-wins loses adds by its nature; the test would tell nothing if it lost none there.</remarks>
+    /// <remarks>Last-write-wins is the control: if it loses no adds, the clients did not conflict.</remarks>
     public bool IsClean => Siblings is { Lost.Count: 0, Differing: 0 } && LastWriteWins.Lost.Count > 0;
 
     public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
@@ -37,15 +37,15 @@ internal sealed record SetReport(ulong Seed, string Where, bool WasCut, SetFigur
 
 /// <summary>Jepsen's test of Riak over node processes: clients add numbers to one set by reading, adding and writing, R = W = 1.</summary>
 /// <remarks>
-/// One client at each node; {node1, node2} are cut from the others from a quarter to half of the adds. Once with siblings that readers
-/// unite, where no acknowledged add may be lost; once with last-write-wins, which loses most of them.
-/// Source: Kingsbury, "Call me maybe: Riak" (2013).
+/// Each node has one client. node1 and node2 are partitioned from the others during the second quarter of the adds. The
+/// test runs once with siblings that readers merge, where no acknowledged add may be lost, and once with
+/// last-write-wins, which loses most of them. Source: Kingsbury, "Call me maybe: Riak" (2013).
 /// </remarks>
 internal sealed class SetTest : IDisposable
 {
     private const string Key = "set";
 
-    // So slow that the partition lasts more than twice as long as the failure detector needs.
+    // Slows the clients so that the partition lasts more than twice the failure detection time.
     private const int LongestPauseMilliseconds = 120;
     private readonly Fleet _fleet;
     private readonly string _bucket;
@@ -59,14 +59,14 @@ internal sealed class SetTest : IDisposable
     private SetTest(Fleet fleet, string bucket, int adds, string histories)
     {
         (_fleet, _bucket, _adds) = (fleet, bucket, adds);
-        _http = new HttpClient(fleet.Bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
+        _http = new HttpClient(fleet.Testbed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
         _history = new StreamWriter(Path.Combine(histories, $"set-{bucket}.txt"));
     }
 
-    /// <summary>Carries out both halves.</summary>
-    public static async Task<SetReport> Run(ChaosOptions options, Testbed bed, string run, int adds, Action<string> say, CancellationToken cancel)
+    /// <summary>Runs the test with both conflict resolution strategies.</summary>
+    public static async Task<SetReport> Run(ChaosOptions options, Testbed bed, string run, int adds, Action<string> log, CancellationToken cancel)
     {
-        if (bed.Switch is null) say("The network cannot be cut here: the set test runs without its partition.");
+        if (bed.Switch is null) log("Network faults are unavailable: the set test runs without its partition.");
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 256);
         fleet.Engine = options.Engine;
         int[] all = [.. Enumerable.Range(0, options.Nodes)];
@@ -80,7 +80,7 @@ internal sealed class SetTest : IDisposable
         using var latest = new SetTest(fleet, "latest", adds, options.Histories);
         return new SetReport(
             options.Seed, bed.Description, bed.Switch is not null,
-            await siblings.Live("siblings", options.Seed, say, cancel), await latest.Live("last-write-wins", options.Seed + 1, say, cancel));
+            await siblings.RunBucket("siblings", options.Seed, log, cancel), await latest.RunBucket("last-write-wins", options.Seed + 1, log, cancel));
     }
 
     public void Dispose()
@@ -89,22 +89,22 @@ internal sealed class SetTest : IDisposable
         _history.Dispose();
     }
 
-    private async Task<SetFigures> Live(string name, ulong seed, Action<string> say, CancellationToken cancel)
+    private async Task<SetFigures> RunBucket(string name, ulong seed, Action<string> log, CancellationToken cancel)
     {
-        say($"set        {_adds} adds, {name}");
+        log($"set        {_adds} adds, {name}");
         int[] all = [.. Enumerable.Range(0, _fleet.Count)];
         var clients = all.Select(node => Add(node, new Prng(seed + (ulong)node), cancel)).ToList();
         var cut = new CutFault([0, 1], bothWays: true);
-        if (_fleet.Bed.Switch is not null)
+        if (_fleet.Testbed.Switch is not null)
         {
             await WhenBegun(_adds / 4, clients, cancel);
-            say($"set        {cut.Description}");
+            log($"set        {cut.Description}");
             await cut.Begin(_fleet, cancel);
             _isCut = true;
             await WhenBegun(_adds / 2, clients, cancel);
             await cut.End(_fleet, cancel);
             _isCut = false;
-            say("set        healed");
+            log("set        healed");
         }
 
         await Task.WhenAll(clients);
@@ -112,7 +112,7 @@ internal sealed class SetTest : IDisposable
         await Fleet.Until(async () =>
         {
             foreach (var node in all)
-                if (await _fleet.Ask(node, "/admin/node") is not { } status
+                if (await _fleet.Get(node, "/admin/node") is not { } status
                     || status.GetProperty("hints").EnumerateObject().Any(static h => h.Value.GetInt64() > 0)) return false;
             return true;
         }, "hints are left", cancel);
@@ -158,7 +158,7 @@ internal sealed class SetTest : IDisposable
             return (int)response.StatusCode switch
             {
                 404 => ([], context),
-                // Numbers between commas, so that no header is taken for some.
+                // Values start with "set," so that multipart headers are not parsed as elements.
                 200 or 300 => ([.. (await response.Content.ReadAsStringAsync()).Split('\n').Where(static l => l.StartsWith("set,", StringComparison.Ordinal))
                     .SelectMany(static l => l.Trim().Split(',').Skip(1)).Select(static n => int.Parse(n, CultureInfo.InvariantCulture))], context),
                 _ => (null, ""),
@@ -189,5 +189,5 @@ internal sealed class SetTest : IDisposable
         }
     }
 
-    private string Url(int node) => $"{_fleet.Bed.Url(node)}/buckets/{_bucket}/keys/{Key}";
+    private string Url(int node) => $"{_fleet.Testbed.Url(node)}/buckets/{_bucket}/keys/{Key}";
 }

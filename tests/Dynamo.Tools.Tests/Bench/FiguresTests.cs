@@ -66,7 +66,7 @@ public sealed class FiguresTests
     public void Background_work_may_add_a_tenth_or_a_millisecond(double calm, double busy, bool isMet)
     {
         IReadOnlyList<Sample>[] rounds = [[new Sample("calm", (Sample.AllP999, calm)), new Sample("busy", (Sample.AllP999, busy))]];
-        Assert.Equal(isMet, new Comparison("busy", "calm", Sample.AllP999, Goal.RaisedLittle).Report(rounds)!.IsMet);
+        Assert.Equal(isMet, new Comparison("busy", "calm", Sample.AllP999, Goal.SmallIncrease).Report(rounds)!.IsMet);
     }
 
     [Theory]

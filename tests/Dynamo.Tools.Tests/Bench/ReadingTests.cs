@@ -78,22 +78,22 @@ public sealed class ReadingTests
     [InlineData("-ERR no\r\n", 9, true)]
     public void A_redis_reply_is_parsed_only_when_complete(string bytes, int length, bool isError)
     {
-        Assert.True(RespAnswer.TryRead(Encoding.ASCII.GetBytes(bytes), out var read, out var wasError));
+        Assert.True(RespReply.TryRead(Encoding.ASCII.GetBytes(bytes), out var read, out var wasError));
         Assert.Equal((length, isError), (read, wasError));
-        for (var cut = 0; cut < length; cut++) Assert.False(RespAnswer.TryRead(Encoding.ASCII.GetBytes(bytes[..cut]), out _, out _));
+        for (var cut = 0; cut < length; cut++) Assert.False(RespReply.TryRead(Encoding.ASCII.GetBytes(bytes[..cut]), out _, out _));
     }
 
     [Fact]
     public void Scenarios_can_be_selected_and_unknown_names_are_reported()
     {
         Assert.Equal(["memory", "idle"], BenchCommand.Choose("idle, memory", out var error).Select(static s => s.Name));
-        Assert.Equal("", error);
+        Assert.Null(error);
         Assert.Equal(["sizes-values", "sizes-beside"], BenchCommand.Choose("sizes", out _).Select(static s => s.Name));
         Assert.Equal(["indexes-puts", "indexes-queries"], BenchCommand.Choose("indexes", out _).Select(static s => s.Name));
         BenchCommand.Choose("memory,memmory", out error);
         Assert.Contains("memmory", error, StringComparison.Ordinal);
         BenchCommand.Choose(",", out error);
-        Assert.NotEqual("", error);
+        Assert.NotNull(error);
         Assert.All(BenchCommand.Choose(null, out _), static s => Assert.True(s.IsDefault));
         Assert.Equal(Scenario.All.Count, Scenario.All.Select(static s => s.Name).Distinct().Count());
     }

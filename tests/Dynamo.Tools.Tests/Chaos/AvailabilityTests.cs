@@ -49,7 +49,7 @@ public class AvailabilityTests
     [Fact]
     public void Client_library_requests_are_ignored_when_all_nodes_are_down()
     {
-        var (faults, _) = Availability.Judge([Failure(null, 20, 21)], [Window with { LeavesNobody = true }], Detection);
+        var (faults, _) = Availability.Judge([Failure(null, 20, 21)], [Window with { AllNodesUnavailable = true }], Detection);
         Assert.Equal((1, 0), (faults[0].Silenced, faults[0].Operations));
     }
 

@@ -47,7 +47,7 @@ internal sealed class PlantedRun
     /// <summary>Records a fault that wipes a node's disk now.</summary>
     public void Wipe()
     {
-        Windows.Add(new FaultWindow("wipe", "node3", _now + 1, _now + 2, _now + 3, _now + 4, [2]) { TookDisk = true });
+        Windows.Add(new FaultWindow("wipe", "node3", _now + 1, _now + 2, _now + 3, _now + 4, [2]) { WipedDisk = true });
         _now += 5;
     }
 

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Dynamo.Actors.Benchmarks.DataTypes;
 
 /// <summary>
-/// A large set and a large map: what an add and a read of all take, one after the other, with one client.
+/// Measures the latency of updates and full reads of a large set and a large map, with one sequential client.
 /// </summary>
 internal static class DataTypesBench
 {
@@ -14,12 +14,12 @@ internal static class DataTypesBench
 
     private static readonly TimeSpan LeastTime = TimeSpan.FromSeconds(1);
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
-        var (elements, fields) = ((int)given.Number("--elements", 10_000), (int)given.Number("--fields", 1_000));
-        var length = TimeSpan.FromSeconds(given.Number("--seconds", 5));
-        await using IDataTypes types = given.Has("--contacts")
-            ? DynamoDataTypes.Start(given.List("--contacts")) : await ReplicatedDataTypes.Start();
+        var (elements, fields) = ((int)arguments.Number("--elements", 10_000), (int)arguments.Number("--fields", 1_000));
+        var length = TimeSpan.FromSeconds(arguments.Number("--seconds", 5));
+        await using IDataTypes types = arguments.Has("--contacts")
+            ? DynamoDataTypes.Start(arguments.List("--contacts")) : await ReplicatedDataTypes.Start();
         var figures = new SortedDictionary<string, double>(StringComparer.Ordinal);
         await types.AddAll([.. Enumerable.Range(0, elements).Select(static i => $"element{i:d6}")]);
         var more = 0;
@@ -34,7 +34,7 @@ internal static class DataTypesBench
         Console.WriteLine(JsonSerializer.Serialize(figures));
         return 0;
 
-        // The median: what else happens on the machine falls on single ones. The first part warms up.
+        // Reports the median, which is robust against machine noise. The first part is a warm-up.
         async Task Measure(string name, TimeSpan length, Func<Task> operation)
         {
             var took = new List<double>();
@@ -54,15 +54,15 @@ internal static class DataTypesBench
         static void Expect(int expected, int found)
         {
             if (expected != found)
-                throw new InvalidOperationException($"{found} things were read where {expected} should be.");
+                throw new InvalidOperationException($"Read {found} entries, expected {expected}.");
         }
     }
 }
 
-/// <summary>A set and a map of somebody, with majorities for reads and writes.</summary>
+/// <summary>A set and a map in a system under test, with majority reads and writes.</summary>
 internal interface IDataTypes : IAsyncDisposable
 {
-    /// <summary>What an element of the set takes; null when that is measured elsewhere.</summary>
+    /// <summary>The size of a set element in bytes, or null if it is measured elsewhere.</summary>
     double? BytesPerElement { get; }
 
     Task AddAll(IReadOnlyList<string> elements);

@@ -3,7 +3,7 @@ using Dynamo.Client;
 
 namespace Dynamo.Actors.Benchmarks.DataTypes;
 
-/// <summary>Those of a Dynamo cluster, over its client.</summary>
+/// <summary>A set and a map in a Dynamo cluster, accessed through the client library.</summary>
 internal sealed class DynamoDataTypes : IDataTypes
 {
     private readonly ActorSystem _system;

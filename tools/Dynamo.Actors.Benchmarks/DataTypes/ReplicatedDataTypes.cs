@@ -7,19 +7,17 @@ using Dynamo.Actors.Benchmarks.Frames;
 
 namespace Dynamo.Actors.Benchmarks.DataTypes;
 
-/// <summary>
-/// Those of Akka.DistributedData: an <c>ORSet</c> and an <c>ORDictionary</c> on three nodes in this process.
-/// </summary>
+/// <summary>An Akka.DistributedData <c>ORSet</c> and <c>ORDictionary</c> on three nodes in this process.</summary>
 internal sealed class ReplicatedDataTypes : IDataTypes
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
     private static readonly ORSetKey<string> SetKey = new("set");
     private static readonly ORDictionaryKey<string, LWWRegister<string>> MapKey = new("map");
     private readonly ImmutableArray<ActorSystem> _systems;
     private readonly IActorRef _replicator;
     private readonly Cluster _self;
-    private readonly ReadMajority _read = new(Patience);
-    private readonly WriteMajority _write = new(Patience);
+    private readonly ReadMajority _read = new(MaxWait);
+    private readonly WriteMajority _write = new(MaxWait);
 
     private ReplicatedDataTypes(ImmutableArray<ActorSystem> systems) =>
         (_systems, _replicator, _self) = (systems, DistributedData.Get(systems[0]).Replicator, Cluster.Get(systems[0]));
@@ -28,7 +26,7 @@ internal sealed class ReplicatedDataTypes : IDataTypes
 
     public static async Task<ReplicatedDataTypes> Start()
     {
-        // A whole set must go through in one message.
+        // The whole set must fit in one message.
         var config = ConfigurationFactory.ParseString("""
             akka.actor.provider = cluster
             akka.cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
@@ -50,11 +48,11 @@ internal sealed class ReplicatedDataTypes : IDataTypes
         }
 
         var types = new ReplicatedDataTypes(systems.ToImmutable());
-        while ((await types._replicator.Ask<ReplicaCount>(Dsl.GetReplicaCount, Patience)).N < 3) await Task.Delay(100);
+        while ((await types._replicator.Ask<ReplicaCount>(Dsl.GetReplicaCount, MaxWait)).N < 3) await Task.Delay(100);
         return types;
     }
 
-    // Each node has all of it in memory; the elements themselves are there before.
+    // Each node holds the whole set in memory. The element strings are allocated beforehand.
     public async Task AddAll(IReadOnlyList<string> elements)
     {
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -87,13 +85,13 @@ internal sealed class ReplicatedDataTypes : IDataTypes
         map.SetItem(_self, field, new LWWRegister<string>(_self.SelfUniqueAddress, value));
 
     private async Task<IGetResponse> Get(IKey key) =>
-        await _replicator.Ask<IGetResponse>(new Get(key, _read), Patience) is { IsSuccessful: true } got
+        await _replicator.Ask<IGetResponse>(new Get(key, _read), MaxWait) is { IsSuccessful: true } got
             ? got : throw new InvalidOperationException($"{key.Id} could not be read.");
 
     private async Task Update<T>(IKey<T> key, T empty, Func<T, T> change)
         where T : IReplicatedData<T>
     {
-        var done = await _replicator.Ask<IUpdateResponse>(Dsl.Update(key, empty, _write, change), Patience);
+        var done = await _replicator.Ask<IUpdateResponse>(Dsl.Update(key, empty, _write, change), MaxWait);
         if (!done.IsSuccessful) throw new InvalidOperationException($"{key.Id} could not be written: {done}.");
     }
 }

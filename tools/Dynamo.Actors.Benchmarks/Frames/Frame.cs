@@ -3,19 +3,19 @@ using Akka.Serialization;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>What a batch holds.</summary>
+/// <summary>The kind of the entries in a batch.</summary>
 internal enum FrameKind
 {
     /// <summary>A client's gets and puts.</summary>
     Requests,
 
-    /// <summary>How they ended.</summary>
+    /// <summary>Responses to a client.</summary>
     Replies,
 
     /// <summary>A coordinator's gets and puts, for a replica.</summary>
     Asks,
 
-    /// <summary>What the replica says to them.</summary>
+    /// <summary>A replica's responses to a coordinator.</summary>
     Answers,
 }
 
@@ -27,15 +27,15 @@ internal enum FrameKind
 /// </code>
 /// Numbers are LEB128, keys and values carry their length in front.
 /// </remarks>
-/// <param name="Kind">What it holds.</param>
+/// <param name="Kind">The kind of the entries.</param>
 /// <param name="Bytes">The entries.</param>
 internal sealed record Frame(FrameKind Kind, byte[] Bytes)
 {
-    /// <summary>The longest key and value.</summary>
+    /// <summary>The maximum key and value sizes in bytes.</summary>
     public const int MaxKey = 64, MaxValue = 32 << 10;
 }
 
-/// <summary>The serializer of frames, and of nothing else: the bytes are the message, its kind is the manifest.</summary>
+/// <summary>Serializes a frame as its raw bytes, with its kind as the manifest.</summary>
 internal sealed class FrameSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private static readonly string[] Manifests = ["q", "a", "r", "s"];

@@ -5,7 +5,9 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>A load over frames: requests go to the nodes in turn, answers come back with the number of their operation.</summary>
+/// <summary>
+/// The load generator for baselines. Requests go round-robin, and responses carry the operation number.
+/// </summary>
 internal sealed class FrameClient : LoadActor
 {
     private readonly Outbox[] _nodes;
@@ -31,7 +33,7 @@ internal sealed class FrameClient : LoadActor
         _outboxes.Written(outbox);
     }
 
-    protected override void OnAnswer(object message)
+    protected override void OnResponse(object message)
     {
         switch (message)
         {

@@ -3,17 +3,17 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>What waits to be sent to one actor, all of one kind.</summary>
+/// <summary>Buffers entries of one kind for one destination actor.</summary>
 internal sealed class Outbox(IActorRef to, FrameKind kind)
 {
     // Well below Akka.Remote's frame of 128,000 bytes.
     private const int FullBytes = 48 << 10;
     private readonly WireWriter _entries = new(4096);
 
-    /// <summary>Where the next entry is written.</summary>
+    /// <summary>The writer for the next entry.</summary>
     public WireWriter Entries => _entries;
 
-    /// <summary>Whether it is among those that will be flushed.</summary>
+    /// <summary>Whether a flush is already scheduled for this outbox.</summary>
     public bool IsWaiting { get; set; }
 
     public bool IsFull => _entries.Length >= FullBytes;
@@ -27,22 +27,22 @@ internal sealed class Outbox(IActorRef to, FrameKind kind)
 }
 
 /// <summary>
-/// An actor's outboxes: batched, they are flushed by a message to itself, which it reads when its mailbox has drained so far; else each
-/// entry leaves at once.
+/// An actor's outboxes. With batching, they are flushed by a message that the actor sends to itself, after the messages
+/// already in its mailbox. Otherwise each entry is sent immediately.
 /// </summary>
 internal sealed class Outboxes(IActorRef self, bool isBatched)
 {
     private readonly List<Outbox> _waiting = [];
     private readonly Dictionary<IActorRef, Outbox> _replies = [];
 
-    /// <summary>The outbox for whoever asks: answers go back where questions came from.</summary>
-    public Outbox Towards(IActorRef asker, FrameKind kind)
+    /// <summary>Returns the outbox for responses to a sender.</summary>
+    public Outbox Towards(IActorRef sender, FrameKind kind)
     {
-        if (!_replies.TryGetValue(asker, out var outbox)) _replies.Add(asker, outbox = new Outbox(asker, kind));
+        if (!_replies.TryGetValue(sender, out var outbox)) _replies.Add(sender, outbox = new Outbox(sender, kind));
         return outbox;
     }
 
-    /// <summary>An entry has been written.</summary>
+    /// <summary>Sends or schedules an outbox after an entry has been written to it.</summary>
     public void Written(Outbox outbox)
     {
         if (!isBatched || outbox.IsFull)
@@ -57,7 +57,7 @@ internal sealed class Outboxes(IActorRef self, bool isBatched)
         if (_waiting.Count == 1) self.Tell(Flush.Instance, ActorRefs.NoSender);
     }
 
-    /// <summary>The message to itself has come.</summary>
+    /// <summary>Handles the <see cref="Flush"/> message.</summary>
     public void OnFlush()
     {
         foreach (var outbox in _waiting)

@@ -3,16 +3,16 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>One actor that answers another over Akka.Remote, and nothing else.</summary>
+/// <summary>The simplest baseline: one actor that responds to another over Akka.Remote.</summary>
 internal static class PingPong
 {
     public const string Usage = "ping-pong --role echo --port PORT [--batched false]";
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
-        if (given.Text("--role") == "client") return await FrameSystem.Drive("ping-pong", given);
-        var isBatched = given.Text("--batched", "true") == "true";
-        using var system = FrameSystem.Start(given.Number("--port"));
+        if (arguments.Text("--role") == "client") return await FrameSystem.Drive("ping-pong", arguments);
+        var isBatched = arguments.Text("--batched", "true") == "true";
+        using var system = FrameSystem.Start(arguments.Number("--port"));
         system.ActorOf(Props.Create(() => new Echo(isBatched)), FrameSystem.Front);
         return await FrameSystem.Serve();
     }

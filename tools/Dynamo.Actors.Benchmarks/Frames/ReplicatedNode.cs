@@ -5,29 +5,31 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>Akka.DistributedData with majority reads and writes, asked in frames as the skeleton is.</summary>
+/// <summary>
+/// The Akka.DistributedData baseline, with majority reads and writes and the skeleton's frame protocol.
+/// </summary>
 /// <remarks>
-/// Entries lie in as many <c>LWWDictionary</c>s as <c>--top-level</c> says, by a hash of their key. Each get and put of an entry reads or
-/// writes the dictionary it lies in, so many small ones are better than few; Akka's documentation limits them to 100,000.
+/// Keys are hashed over <c>--top-level</c> instances of <c>LWWDictionary</c>. Each get or put transfers a whole
+/// dictionary, so many small ones perform best; Akka's documentation limits them to 100,000.
 /// </remarks>
 internal static class ReplicatedNode
 {
     public const string Usage = "ddata --role replica --port PORT --peers HOST:PORT,... [--top-level 1000] [--batched true]";
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
-        if (given.Text("--role") == "client") return await FrameSystem.Drive("ddata", given);
-        var peers = given.List("--peers");
-        var topLevel = (int)given.Number("--top-level", 1000);
-        var isBatched = given.Text("--batched", "true") == "true";
-        using var system = FrameSystem.Start(given.Number("--port"), $$"""
+        if (arguments.Text("--role") == "client") return await FrameSystem.Drive("ddata", arguments);
+        var peers = arguments.List("--peers");
+        var topLevel = (int)arguments.Number("--top-level", 1000);
+        var isBatched = arguments.Text("--batched", "true") == "true";
+        using var system = FrameSystem.Start(arguments.Number("--port"), $$"""
             akka.actor.provider = cluster
             akka.cluster {
               seed-nodes = ["akka.tcp://{{FrameSystem.Name}}@{{peers[0]}}"]
               downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             }
             """);
-        // It is ready when it is a member, so that a majority is one of all those started so far.
+        // Report readiness only after joining, so that majorities include every node started so far.
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Cluster.Get(system).RegisterOnMemberUp(up.SetResult);
         await up.Task;
@@ -36,13 +38,13 @@ internal static class ReplicatedNode
     }
 }
 
-/// <summary>Asks the replicator of its node for what clients want.</summary>
+/// <summary>Translates client requests into messages for the local replicator.</summary>
 internal sealed class ReplicatedFront : UntypedActor
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
     private static readonly LWWDictionary<string, byte[]> Empty = LWWDictionary<string, byte[]>.Empty;
-    private readonly ReadMajority _read = new(Patience);
-    private readonly WriteMajority _write = new(Patience);
+    private readonly ReadMajority _read = new(MaxWait);
+    private readonly WriteMajority _write = new(MaxWait);
     private readonly UniqueAddress _self = Cluster.Get(Context.System).SelfUniqueAddress;
     private readonly IActorRef _replicator = Akka.DistributedData.DistributedData.Get(Context.System).Replicator;
     private readonly LWWDictionaryKey<string, byte[]>[] _dictionaries;
@@ -99,7 +101,7 @@ internal sealed class ReplicatedFront : UntypedActor
         }
     }
 
-    // Every process must find the same dictionary, which a string's own hash does not.
+    // string.GetHashCode differs between processes, so use a stable hash.
     private int DictionaryOf(string key)
     {
         var hash = 17u;

@@ -5,8 +5,8 @@ using Dynamo.Core;
 namespace Dynamo.Actors.Benchmarks.Frames;
 
 /// <summary>
-/// The bare skeleton of a quorum over Akka.Remote: what the messages of N = 3, R = 2, W = 2 cost by themselves. There are no
-/// versions, no storage, no failures, no repair.
+/// A minimal quorum protocol over Akka.Remote that measures the messaging cost of N = 3, R = 2, W = 2. It has no
+/// versioning, storage, failure handling or repair.
 /// </summary>
 internal static class SkeletonNode
 {
@@ -14,17 +14,17 @@ internal static class SkeletonNode
 
     private const string Replica = "replica";
 
-    public static async Task<int> Run(Arguments given)
+    public static async Task<int> Run(Arguments arguments)
     {
-        if (given.Text("--role") == "client") return await FrameSystem.Drive("skeleton", given);
-        var port = given.Number("--port");
-        var isBatched = given.Text("--batched", "true") == "true";
-        var peers = given.List("--peers");
+        if (arguments.Text("--role") == "client") return await FrameSystem.Drive("skeleton", arguments);
+        var port = arguments.Number("--port");
+        var isBatched = arguments.Text("--batched", "true") == "true";
+        var peers = arguments.List("--peers");
         using var system = FrameSystem.Start(port);
         system.ActorOf(Props.Create(() => new SkeletonReplica(isBatched)), Replica);
         // Connections opened from both ends at once can leave Akka.Remote reading neither: each node dials those before it in the list.
         foreach (var earlier in peers.TakeWhile(p => !p.EndsWith($":{port}", StringComparison.Ordinal)))
-            await FrameSystem.Meet(system, earlier, Replica);
+            await FrameSystem.Connect(system, earlier, Replica);
         var replicas = peers.Select(p => p.EndsWith($":{port}", StringComparison.Ordinal)
             ? system.ActorOf(Props.Create(() => new SkeletonReplica(isBatched)), "local") : FrameSystem.At(system, p, Replica)).ToList();
         system.ActorOf(Props.Create(() => new SkeletonCoordinator(replicas, isBatched)), FrameSystem.Front);
@@ -32,7 +32,7 @@ internal static class SkeletonNode
     }
 }
 
-/// <summary>A dictionary that answers.</summary>
+/// <summary>A replica backed by a dictionary.</summary>
 internal sealed class SkeletonReplica : UntypedActor
 {
     private readonly Dictionary<string, byte[]> _values = [];

@@ -5,20 +5,21 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Load;
 
-/// <summary>Drives a load as one actor: how a request travels and how its answer is read is up to who inherits.</summary>
+/// <summary>The base class of load generators. Subclasses send the requests and parse the responses.</summary>
 /// <remarks>
-/// In a closed loop each operation begins when one has ended. In an open one it begins when its time has come, and its latency counts
-/// from that time, so that a cluster that stalls cannot hide it. Which time an operation is counted in is decided by its begin.
+/// In a closed loop, each operation starts when another ends. In an open loop, operations start on a schedule and
+/// latency counts from the scheduled time, which avoids coordinated omission. An operation is attributed to the
+/// interval in which it began.
 /// </remarks>
 internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionSource<LoadReport> done)
     : UntypedActor, IWithTimers
 {
     private const int MostTries = 2_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
     private readonly Random _random = new(plan.Seed);
     private readonly BenchKeyDistribution _keys = BenchKeyDistribution.Of(plan.KeyChoice, plan.Keys);
-    private readonly List<Operation> _places = [];
+    private readonly List<Operation> _slots = [];
     private readonly Stack<Operation> _free = [];
     private readonly LoadTally _measured = new(), _apart = new(), _warmingUp = new();
     private readonly LoadTimes _times = new(plan);
@@ -32,20 +33,20 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
     /// <inheritdoc/>
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>What is written: neither all zeros nor the same everywhere, so that nothing on the way can make it smaller.</summary>
+    /// <summary>The payload, with varied bytes so that it cannot be compressed.</summary>
     protected byte[] Value { get; } = MakeValue(plan.ValueBytes);
 
     /// <summary>A key's name.</summary>
     internal static string NameOf(long key) => $"k{key}";
 
-    /// <summary>The operation whose number an answer bears.</summary>
-    protected Operation At(ulong number) => _places[(int)number];
+    /// <summary>Returns the operation with the number that a response carries.</summary>
+    protected Operation At(ulong number) => _slots[(int)number];
 
-    /// <summary>Sends what the operation now asks for.</summary>
+    /// <summary>Sends the operation's current request.</summary>
     protected abstract void Send(Operation operation);
 
-    /// <summary>Takes a message that is none of the load's own.</summary>
-    protected abstract void OnAnswer(object message);
+    /// <summary>Handles every message that the base class does not, such as responses.</summary>
+    protected abstract void OnResponse(object message);
 
     protected override void PreStart()
     {
@@ -55,7 +56,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
 
     protected override void PostStop() => _stopped.Cancel();
 
-    // Whatever breaks this actor ends the measurement: a restarted one would measure something else.
+    // Any exception ends the measurement, because a restarted actor would produce invalid results.
     protected override void PreRestart(Exception reason, object message)
     {
         _stopped.Cancel();
@@ -76,14 +77,12 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
                 if (giveUp.WhenLoading == _isLoading) End();
                 break;
             default:
-                OnAnswer(message);
+                OnResponse(message);
                 break;
         }
     }
 
-    /// <summary>What was sent for an operation has been answered.</summary>
-    /// <param name="operation">The operation.</param>
-    /// <param name="error">null for success, else what it failed with.</param>
+    /// <summary>Records the response to an operation's request. <paramref name="error"/> is null on success.</summary>
     protected void Ended(Operation operation, string? error)
     {
         if (_isLoading)
@@ -100,21 +99,21 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
         }
 
         var now = Stopwatch.GetTimestamp();
-        // Before the measurement they are counted too, for nobody: or what counts would be compiled as the first thing that is measured.
+        // Tally warm-up operations too, so that this code is JIT-compiled before the measurement begins.
         var tally = _times.IsApart(operation.Began) ? _apart : _times.IsMeasured(operation.Began) ? _measured : _warmingUp;
         if (error is null) tally.Record(operation.Step, Stopwatch.GetElapsedTime(operation.Began, now));
         else tally.Fail(error);
 
         _free.Push(operation);
         if (plan.Rate == 0 && now < _times.End) Begin(now);
-        else if (_free.Count == _places.Count && IsOver(now)) End();
+        else if (_free.Count == _slots.Count && IsOver(now)) End();
     }
 
     private void BeginLoading()
     {
         _isLoading = true;
         _times.Start();
-        Alarm(plan.LoadPatience, new GiveUp(WhenLoading: true));
+        Alarm(plan.PreloadTimeout, new GiveUp(WhenLoading: true));
         for (var i = 0; i < plan.InFlight; i++) _free.Push(Place());
         while (_free.Count > 0 && _loaded < plan.Keys) Load(_free.Pop());
     }
@@ -125,16 +124,16 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
         Send(operation);
     }
 
-    // One that is refused is written again a little later.
+    // A failed preload write is retried after a delay.
     private void Loaded(Operation operation, string? error)
     {
-        // However many keys there are, what is counted is how often in a row nothing was stored.
+        // The retry limit applies to consecutive failures, so that it does not depend on the key count.
         if (error is null) _tries = 0;
         if (error is not null && ++_tries < MostTries) Alarm(Pause, new Again(operation));
         else if (error is not null) done.TrySetException(new InvalidOperationException($"Keys could not be stored: {error}"));
         else if (_loaded < plan.Keys) Load(operation);
         else _free.Push(operation);
-        if (_free.Count != _places.Count) return;
+        if (_free.Count != _slots.Count) return;
         _loadSeconds = Math.Round(_times.Elapsed.TotalSeconds, 3);
         _isLoading = false;
         BeginDriving();
@@ -143,7 +142,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
     private void BeginDriving()
     {
         _times.Start();
-        Alarm(plan.WarmUp + plan.Length + Patience, new GiveUp(WhenLoading: false));
+        Alarm(plan.WarmUp + plan.Length + MaxWait, new GiveUp(WhenLoading: false));
         if (plan.Rate > 0)
         {
             var self = Self;
@@ -159,7 +158,7 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
     {
         var now = Stopwatch.GetTimestamp();
         for (; _times.DueAt(_scheduled) is var due && due <= now && due < _times.End; _scheduled++) Begin(due);
-        if (_free.Count == _places.Count && IsOver(now)) End();
+        if (_free.Count == _slots.Count && IsOver(now)) End();
     }
 
     private void Begin(long at)
@@ -183,8 +182,8 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
     {
         var processor = Environment.CpuUsage.TotalTime - _processorAtBegin;
         if (_isLoading)
-            done.TrySetException(new TimeoutException($"Of {plan.Keys} keys {_loaded} were written in {plan.LoadPatience.TotalMinutes:0} minutes."));
-        if (_places.Count - _free.Count is var lost and > 0) _measured.Fail("no answer", lost);
+            done.TrySetException(new TimeoutException($"Only {_loaded} of {plan.Keys} keys were written in {plan.PreloadTimeout.TotalMinutes:0} minutes."));
+        if (_slots.Count - _free.Count is var lost and > 0) _measured.Fail("no answer", lost);
         var apart = plan.Apart is { } span ? span.To - span.From : TimeSpan.Zero;
         done.TrySetResult(new LoadReport(
             program, plan.Mix.Name, plan.KeyChoice, plan.Keys, plan.ValueBytes,
@@ -195,8 +194,8 @@ internal abstract class LoadActor(LoadPlan plan, string program, TaskCompletionS
 
     private Operation Place()
     {
-        var place = new Operation((ulong)_places.Count);
-        _places.Add(place);
+        var place = new Operation((ulong)_slots.Count);
+        _slots.Add(place);
         return place;
     }
 

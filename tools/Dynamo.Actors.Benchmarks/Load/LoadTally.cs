@@ -4,7 +4,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Load;
 
-/// <summary>What became of the operations that began in some time. Single-threaded.</summary>
+/// <summary>The latencies and errors of the operations that began in one interval. Not thread-safe.</summary>
 internal sealed class LoadTally
 {
     private readonly LatencyHistogram _gets = new(), _puts = new();
@@ -13,7 +13,7 @@ internal sealed class LoadTally
     private long _lastSuccess;
     private TimeSpan _longestPause;
 
-    /// <summary>Counts one that succeeded just now.</summary>
+    /// <summary>Records a successful operation.</summary>
     public void Record(BenchOperation step, TimeSpan took)
     {
         (step == BenchOperation.Get ? _gets : _puts).Record(took);
@@ -22,10 +22,10 @@ internal sealed class LoadTally
         _lastSuccess = now;
     }
 
-    /// <summary>Counts some that failed.</summary>
+    /// <summary>Records failed operations.</summary>
     public void Fail(string error, long count = 1) => _errors[error] = _errors.GetValueOrDefault(error) + count;
 
-    /// <summary>What it comes to.</summary>
+    /// <summary>Summarizes the tally for an interval of the given length.</summary>
     public LoadCounts Over(TimeSpan time)
     {
         var all = new LatencyHistogram();

@@ -3,19 +3,19 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Actors.Benchmarks.Load;
 
-/// <summary>When what of a load happens, in Stopwatch time.</summary>
+/// <summary>The schedule of a load, in <see cref="Stopwatch"/> timestamps.</summary>
 internal sealed class LoadTimes(LoadPlan plan)
 {
     private static readonly TimeSpan Doze = TimeSpan.FromMilliseconds(1), LongestWait = TimeSpan.FromMilliseconds(100);
     private long _start, _measuredFrom;
 
-    /// <summary>From here on nothing begins.</summary>
+    /// <summary>The time after which no operation starts.</summary>
     public long End { get; private set; }
 
     /// <summary>The time since the start.</summary>
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_start);
 
-    /// <summary>Everything counts from now.</summary>
+    /// <summary>Starts the schedule now.</summary>
     public void Start()
     {
         _start = Stopwatch.GetTimestamp();
@@ -23,27 +23,27 @@ internal sealed class LoadTimes(LoadPlan plan)
         End = _measuredFrom + Ticks(plan.Length);
     }
 
-    /// <summary>Whether what begins then is counted.</summary>
+    /// <summary>Returns whether an operation that began at this time is measured.</summary>
     public bool IsMeasured(long began) => began >= _measuredFrom && began < End;
 
-    /// <summary>Whether what begins then is counted by itself.</summary>
+    /// <summary>Returns whether an operation that began at this time is reported separately.</summary>
     public bool IsApart(long began) => plan.Apart is var (from, to) && began >= _measuredFrom + Ticks(from) && began < _measuredFrom + Ticks(to);
 
-    /// <summary>When an open loop's operation of this number begins.</summary>
+    /// <summary>Returns the scheduled start of an open-loop operation.</summary>
     public long DueAt(long number) => _start + (long)(number * ((double)Stopwatch.Frequency / plan.Rate));
 
     /// <summary>
-    /// Tells that something is due when it is, at most about once a millisecond, until the end or until nobody listens any more. Runs in a
-    /// thread of its own.
+    /// Calls <paramref name="due"/> when operations are due, at most about once per millisecond, until the load ends or
+    /// is stopped. Runs on a dedicated thread.
     /// </summary>
-    /// <remarks>What a look each millisecond is late counts as latency of the cluster: half a millisecond on average.</remarks>
+    /// <remarks>The tick granularity adds an average of 0.5 ms to the measured latency.</remarks>
     public void Tick(Action due, CancellationToken stopped)
     {
         for (var next = 0L; DueAt(next) < End;)
         {
             if (Stopwatch.GetTimestamp() is var now && DueAt(next) > now)
             {
-                if (OperatingSystem.IsLinux() && plan.Rate <= 1000) Kernel.Pass(Shorter(Stopwatch.GetElapsedTime(now, DueAt(next)), LongestWait));
+                if (OperatingSystem.IsLinux() && plan.Rate <= 1000) Kernel.Sleep(Shorter(Stopwatch.GetElapsedTime(now, DueAt(next)), LongestWait));
                 else stopped.WaitHandle.WaitOne(Doze);
                 if (stopped.IsCancellationRequested) return;
                 continue;
@@ -53,7 +53,7 @@ internal sealed class LoadTimes(LoadPlan plan)
             due();
         }
 
-        // Once more, so that the load looks whether it is over.
+        // Keep ticking so that the load notices when it has ended.
         while (Stopwatch.GetTimestamp() < End)
             if (stopped.WaitHandle.WaitOne(Doze)) return;
         due();

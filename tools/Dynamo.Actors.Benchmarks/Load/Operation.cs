@@ -2,19 +2,19 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Actors.Benchmarks.Load;
 
-/// <summary>One place for an operation under way; it is used again for the next.</summary>
+/// <summary>A reusable slot for an operation in flight.</summary>
 internal sealed class Operation(ulong number)
 {
-    /// <summary>By which an answer finds it; the same as long as the place is used.</summary>
+    /// <summary>The slot's fixed number, which responses carry.</summary>
     public ulong Number { get; } = number;
 
-    /// <summary>The key it is about.</summary>
+    /// <summary>The index of the operation's key.</summary>
     public long Key { get; set; }
 
-    /// <summary>What the whole operation is.</summary>
+    /// <summary>The operation's type.</summary>
     public BenchOperation Step { get; set; }
 
-    /// <summary>Whether what is asked of the cluster now is a put.</summary>
+    /// <summary>Whether the current request is a put.</summary>
     public bool IsPut { get; set; }
 
     /// <summary>Stopwatch time at which it began or, in an open loop, should have begun.</summary>

@@ -4,13 +4,13 @@ using System.Text.Json;
 
 namespace Dynamo.Bench.Figures;
 
-/// <summary>All that a run has to say.</summary>
-/// <param name="Machine">What it ran on.</param>
+/// <summary>The result of a benchmark run. Property names are also the JSON field names.</summary>
+/// <param name="Machine">A description of the hardware and runtime.</param>
 /// <param name="Rounds">The samples of each round, in the order in which they were taken.</param>
 /// <param name="Summary">Each sample's figures over all rounds.</param>
 /// <param name="Comparisons">Ratios, made within rounds.</param>
-/// <param name="Limits">Figures that are to stay below something.</param>
-/// <param name="Failures">What must not have happened; one sentence each.</param>
+/// <param name="Limits">Metrics that were checked against an upper bound.</param>
+/// <param name="Failures">One message per failure.</param>
 internal sealed record BenchReport(
     string Machine, IReadOnlyList<IReadOnlyList<Sample>> Rounds, IReadOnlyDictionary<string, IReadOnlyDictionary<string, Spread>> Summary,
     IReadOnlyList<ComparisonReport> Comparisons, IReadOnlyList<LimitReport> Limits, IReadOnlyList<string> Failures)
@@ -24,7 +24,7 @@ internal sealed record BenchReport(
         ("mib_per_second", "MiB/s"), (Sample.ClientMicroseconds, "client us"), (Sample.NodesMicroseconds, "nodes us"),
     ];
 
-    /// <summary>Makes it of what was measured.</summary>
+    /// <summary>Summarizes the samples of all rounds.</summary>
     public static BenchReport Of(
         IReadOnlyList<IReadOnlyList<Sample>> rounds, IEnumerable<Comparison> comparisons, IEnumerable<Limit> limits, IReadOnlyList<string> failures)
     {
@@ -43,7 +43,7 @@ internal sealed record BenchReport(
 
     public string ToJson() => JsonSerializer.Serialize(this, Format);
 
-    /// <summary>The report for people.</summary>
+    /// <summary>Formats the report as lines of text.</summary>
     public IEnumerable<string> Describe()
     {
         yield return "";

@@ -1,16 +1,16 @@
 namespace Dynamo.Bench.Figures;
 
-/// <summary>What a figure of one sample is to that of another: only figures of the same round are compared.</summary>
-/// <param name="Of">The sample that is judged.</param>
-/// <param name="To">The sample that it is held against.</param>
-/// <param name="Figure">The figure.</param>
-/// <param name="Goal">What it is to come to; null when nobody promises anything.</param>
+/// <summary>The ratio of a metric between two samples, computed within each round.</summary>
+/// <param name="Of">The name of the sample under test (the numerator).</param>
+/// <param name="To">The name of the baseline sample (the denominator).</param>
+/// <param name="Figure">The metric's name.</param>
+/// <param name="Goal">The target, or null if the comparison is informational.</param>
 internal sealed record Comparison(string Of, string To, string Figure, Goal? Goal = null)
 {
-    /// <summary>What the names of another version's samples begin with.</summary>
+    /// <summary>The name prefix of samples from the --beside version.</summary>
     public const string Beside = "beside ";
 
-    /// <summary>Two versions' nodes held against each other, by throughput and by processor time.</summary>
+    /// <summary>Returns comparisons of throughput and CPU time between the two versions.</summary>
     public static IEnumerable<Comparison> OfVersions(IEnumerable<IReadOnlyList<Sample>> rounds) =>
         from name in rounds.SelectMany(static round => round).Where(static s => s.Figures.ContainsKey(Sample.NodesMicroseconds))
             .Select(static s => s.Name).Distinct()
@@ -22,17 +22,17 @@ internal sealed record Comparison(string Of, string To, string Figure, Goal? Goa
     public IReadOnlyList<double> Ratios(IEnumerable<IReadOnlyList<Sample>> rounds) =>
         [.. Pairs(rounds).Where(static p => p.To != 0).Select(static p => p.Of / p.To)];
 
-    /// <summary>What it comes to; null when the two were never measured in the same round.</summary>
+    /// <summary>Evaluates the comparison. Returns null if no round has both samples.</summary>
     public ComparisonReport? Report(IReadOnlyList<IReadOnlyList<Sample>> rounds)
     {
         if (Spread.Of(Ratios(rounds)) is not { } ratio) return null;
         var (of, to) = (Spread.Of(Pairs(rounds).Select(static p => p.Of))!.Value, Spread.Of(Pairs(rounds).Select(static p => p.To))!.Value);
-        return new ComparisonReport(Of, To, Figure, ratio, Goal?.Sentence, Goal?.IsMet(ratio.Median, of.Median, to.Median));
+        return new ComparisonReport(Of, To, Figure, ratio, Goal?.Description, Goal?.IsMet(ratio.Median, of.Median, to.Median));
     }
 
     private IEnumerable<(double Of, double To)> Pairs(IEnumerable<IReadOnlyList<Sample>> rounds)
     {
-        // What a round measures in turns is compared turn by turn.
+        // Samples that repeat within a round are compared pairwise.
         foreach (var round in rounds)
             foreach (var pair in Values(round, Of).Zip(Values(round, To))) yield return pair;
     }
@@ -41,38 +41,35 @@ internal sealed record Comparison(string Of, string To, string Figure, Goal? Goa
         round.Where(s => s.Name == name && s.Figures.ContainsKey(Figure)).Select(s => s.Figures[Figure]);
 }
 
-/// <summary>What a comparison, or a figure, is to come to.</summary>
-/// <param name="Sentence">The goal in words.</param>
+/// <summary>The target of a comparison.</summary>
+/// <param name="Description">The goal in words.</param>
 /// <param name="IsMet">Whether the median ratio and the two medians meet it.</param>
-internal sealed record Goal(string Sentence, Func<double, double, double, bool> IsMet)
+internal sealed record Goal(string Description, Func<double, double, double, bool> IsMet)
 {
-    /// <summary>The ratio is at least so much.</summary>
+    /// <summary>Requires a minimum ratio.</summary>
     public static Goal AtLeast(double least) => new(FormattableString.Invariant($">= {least}"), (ratio, _, _) => ratio >= least);
 
-    /// <summary>The ratio is at most so much.</summary>
+    /// <summary>Requires a maximum ratio.</summary>
     public static Goal AtMost(double most) => new(FormattableString.Invariant($"<= {most}"), (ratio, _, _) => ratio <= most);
 
-    /// <summary>What is judged is at most so much above what it is held against.</summary>
+    /// <summary>Limits the absolute increase over the baseline.</summary>
     public static Goal AtMostMore(double more) => new(FormattableString.Invariant($"at most {more} more"), (_, of, to) => of - to <= more);
 
-    /// <summary>What is judged is lower than what it is held against.</summary>
+    /// <summary>Requires a value below the baseline.</summary>
     public static readonly Goal Lower = new("< 1", static (ratio, _, _) => ratio < 1);
 
-    /// <summary>What is judged is at most a tenth, or a millisecond, above what it is held against.</summary>
-    public static readonly Goal RaisedLittle = new(
+    /// <summary>Allows an increase of 10% or one millisecond over the baseline.</summary>
+    public static readonly Goal SmallIncrease = new(
         "raised by at most max(10 %, 1 ms)", static (_, of, to) => of - to <= Math.Max(to / 10, 1));
 }
 
-/// <summary>What a comparison came to.</summary>
+/// <summary>The result of a comparison.</summary>
 internal sealed record ComparisonReport(string Of, string To, string Figure, Spread Ratio, string? Goal, bool? IsMet);
 
-/// <summary>What a figure's median is to stay below.</summary>
-/// <param name="Of">The sample.</param>
-/// <param name="Figure">The figure.</param>
-/// <param name="Below">The limit.</param>
+/// <summary>An exclusive upper bound on the median of a sample's metric.</summary>
 internal sealed record Limit(string Of, string Figure, double Below)
 {
-    /// <summary>What it comes to; null when it was never measured.</summary>
+    /// <summary>Evaluates the limit. Returns null if the metric was never measured.</summary>
     public LimitReport? Report(IEnumerable<IReadOnlyList<Sample>> rounds)
     {
         var values = rounds.SelectMany(static r => r).Where(s => s.Name == Of && s.Figures.ContainsKey(Figure)).Select(s => s.Figures[Figure]);
@@ -80,5 +77,5 @@ internal sealed record Limit(string Of, string Figure, double Below)
     }
 }
 
-/// <summary>What a limited figure came to.</summary>
+/// <summary>The result of a limit check.</summary>
 internal sealed record LimitReport(string Of, string Figure, Spread Seen, double Below, bool IsMet);

@@ -3,12 +3,12 @@ using Dynamo.Testing.Load;
 namespace Dynamo.Bench.Figures;
 
 /// <summary>One measurement of one round.</summary>
-/// <param name="Name">What was measured; the same in each round.</param>
+/// <param name="Name">The sample's name, which is the same in every round.</param>
 /// <param name="Figures">Numbers by name: <see cref="OpsPerSecond"/> and others.</param>
-/// <param name="Errors">What failed, by what it failed with; empty when all went well.</param>
+/// <param name="Errors">Failure counts by error type.</param>
 internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> Figures, IReadOnlyDictionary<string, long> Errors)
 {
-    /// <summary>The names of figures that more than one place knows.</summary>
+    /// <summary>Metric names shared between scenarios and reports.</summary>
     public const string OpsPerSecond = "ops_per_second", AllP50 = "all_p50_ms", AllP99 = "all_p99_ms", AllP999 = "all_p999_ms",
         GetMean = "get_mean_ms", GetP50 = "get_p50_ms", GetP99 = "get_p99_ms", GetP999 = "get_p999_ms",
         PutMean = "put_mean_ms", PutP50 = "put_p50_ms", PutP99 = "put_p99_ms", PutP999 = "put_p999_ms", ClientMicroseconds = "client_cpu_us_per_op",
@@ -16,16 +16,16 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
 
     private static readonly SortedDictionary<string, long> NoErrors = [];
 
-    /// <summary>A sample of figures alone.</summary>
+    /// <summary>Creates a sample without errors.</summary>
     public Sample(string name, params ReadOnlySpan<(string Name, double Value)> figures)
         : this(name, Sorted(figures), NoErrors)
     {
     }
 
-    /// <summary>What a load has measured.</summary>
-    /// <param name="name">What it drove.</param>
-    /// <param name="report">What it says.</param>
-    /// <param name="nodes">Processor time that what it drove took meanwhile; null when nobody looked.</param>
+    /// <summary>Creates a sample from a load generator's report.</summary>
+    /// <param name="name">The sample's name.</param>
+    /// <param name="report">The report.</param>
+    /// <param name="nodes">The CPU time that the nodes used, or null if it was not measured.</param>
     public static Sample Of(string name, LoadReport report, TimeSpan? nodes = null)
     {
         var ended = report.Measured.All?.Count ?? 0;
@@ -35,7 +35,7 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
         return nodes is { } used ? sample.With((NodesMicroseconds, Math.Round(used.TotalMicroseconds / ended, 2))) : sample;
     }
 
-    /// <summary>What became of the operations of some time.</summary>
+    /// <summary>Creates a sample from the operation counts and latencies of one interval.</summary>
     public static Sample Of(string name, LoadCounts counts)
     {
         List<(string, double)> figures = [(OpsPerSecond, counts.OpsPerSecond)];
@@ -52,7 +52,7 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
         return new Sample(name, Sorted([.. figures]), counts.Errors);
     }
 
-    /// <summary>A line for who watches.</summary>
+    /// <summary>Formats the sample as a progress line.</summary>
     public override string ToString() => string.Join(", ", (string[])
     [
         Name, .. Figures.Where(static f => !f.Key.StartsWith("all_", StringComparison.Ordinal) || f.Key == AllP999)
@@ -60,7 +60,7 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
         .. Errors.Select(static e => $"{e.Value} {e.Key}"),
     ]);
 
-    /// <summary>The same, and more figures.</summary>
+    /// <summary>Returns a copy with additional metrics.</summary>
     public Sample With(params ReadOnlySpan<(string Name, double Value)> figures) =>
         this with { Figures = Sorted([.. Figures.Select(static f => (f.Key, f.Value)), .. figures]) };
 

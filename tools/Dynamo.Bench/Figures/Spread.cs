@@ -1,12 +1,9 @@
 namespace Dynamo.Bench.Figures;
 
-/// <summary>What one figure came to in all rounds.</summary>
-/// <param name="Median">The middle one; the mean of the middle two when their number is even.</param>
-/// <param name="Min">The smallest.</param>
-/// <param name="Max">The largest.</param>
+/// <summary>The median, minimum and maximum of a metric over all rounds.</summary>
 internal readonly record struct Spread(double Median, double Min, double Max)
 {
-    /// <summary>The spread of some values; null when there is none.</summary>
+    /// <summary>Computes the spread, or returns null if there are no values.</summary>
     public static Spread? Of(IEnumerable<double> values)
     {
         double[] sorted = [.. values.Order()];

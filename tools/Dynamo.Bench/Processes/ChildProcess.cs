@@ -5,7 +5,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>A program that a measurement has started; what it prints goes to a file.</summary>
+/// <summary>A process started by a benchmark, with its output logged to a file.</summary>
 internal sealed class ChildProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
@@ -15,10 +15,10 @@ internal sealed class ChildProcess : IAsyncDisposable
     private readonly string _logPath;
     private bool _isEnding, _isClosed;
 
-    private ChildProcess(string name, BenchEnvironment place, IReadOnlyList<string> command, bool isQuiet, (string Name, string Value)? variable)
+    private ChildProcess(string name, BenchEnvironment env, IReadOnlyList<string> command, bool isQuiet, (string Name, string Value)? variable)
     {
         Name = name;
-        _logPath = Path.Combine(place.Logs, name + ".log");
+        _logPath = Path.Combine(env.Logs, name + ".log");
         _log = new StreamWriter(_logPath, append: true) { AutoFlush = true };
         _process = new Process
         {
@@ -36,16 +36,16 @@ internal sealed class ChildProcess : IAsyncDisposable
         _ = End();
     }
 
-    /// <summary>What it is called in sentences and files.</summary>
+    /// <summary>The name used in messages and for the log file.</summary>
     public string Name { get; }
 
-    /// <summary>The operating system's number for it.</summary>
+    /// <summary>The process ID.</summary>
     public int Id => _process.Id;
 
-    /// <summary>Whether it has ended although nobody wanted it to.</summary>
-    public bool IsLost => _process.HasExited && !_isEnding;
+    /// <summary>Whether the process exited unexpectedly.</summary>
+    public bool HasCrashed => _process.HasExited && !_isEnding;
 
-    /// <summary>Processor time that it has taken so far; zero when it has ended.</summary>
+    /// <summary>The CPU time used so far, or zero after the process has exited.</summary>
     public TimeSpan Processor
     {
         get
@@ -55,18 +55,18 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a program of .NET, or another one.</summary>
-    /// <param name="name">What to call it.</param>
-    /// <param name="place">Where its output goes.</param>
+    /// <summary>Starts a .NET assembly or a native program.</summary>
+    /// <param name="name">The name used in messages and for the log file.</param>
+    /// <param name="env">Provides the log directory.</param>
     /// <param name="command">The program and its arguments; an assembly is started by the SDK's host.</param>
-    /// <param name="isQuiet">Whether nobody waits for what it says.</param>
+    /// <param name="isQuiet">True if the caller will not read the output.</param>
     /// <param name="variable">An environment variable to start it with.</param>
     public static ChildProcess Start(
-        string name, BenchEnvironment place, IReadOnlyList<string> command, bool isQuiet = false, (string Name, string Value)? variable = null) => new(
-        name, place, command[0].EndsWith(".dll", StringComparison.OrdinalIgnoreCase) ? [place.Host, .. command] : command, isQuiet, variable);
+        string name, BenchEnvironment env, IReadOnlyList<string> command, bool isQuiet = false, (string Name, string Value)? variable = null) => new(
+        name, env, command[0].EndsWith(".dll", StringComparison.OrdinalIgnoreCase) ? [env.Host, .. command] : command, isQuiet, variable);
 
-    /// <summary>The next line that it prints and that is wanted.</summary>
-    /// <exception cref="BenchException">It ended before, or let one wait too long.</exception>
+    /// <summary>Waits for the next output line that matches a predicate.</summary>
+    /// <exception cref="BenchException">The process exited or the timeout elapsed.</exception>
     public async Task<string> Line(Func<string, bool> isWanted, TimeSpan timeout, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -86,10 +86,10 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>The sentence about its unwanted end.</summary>
+    /// <summary>Creates the exception that reports an unexpected exit.</summary>
     public BenchException Lost() => new($"{Name} exited unexpectedly with code {_process.ExitCode}; its output is in {_logPath}.");
 
-    /// <summary>Ends it as a crash does.</summary>
+    /// <summary>Kills the process.</summary>
     public async Task Kill()
     {
         _isEnding = true;
@@ -97,7 +97,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         await _process.WaitForExitAsync();
     }
 
-    /// <summary>Ends it in order, by the end of its input and a signal, or else as a crash does.</summary>
+    /// <summary>Stops the process by closing its input and signalling it, and kills it if that fails.</summary>
     public async ValueTask DisposeAsync()
     {
         _isEnding = true;
@@ -128,7 +128,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         if (isKept) _output.Writer.TryWrite(line);
     }
 
-    // Ends only when everything that it printed has been read.
+    // Completes only after all output has been read.
     private async Task End()
     {
         await _process.WaitForExitAsync();

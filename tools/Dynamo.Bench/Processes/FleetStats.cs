@@ -2,31 +2,31 @@ using System.Text.Json;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>Numbers that nodes tell at /stats, of all of them together.</summary>
+/// <summary>Counters from /stats, summed over all nodes.</summary>
 internal sealed record FleetStats
 {
-    /// <summary>Gets and puts that have come to the nodes from clients.</summary>
+    /// <summary>Gets and puts received from clients.</summary>
     public required long Requests { get; init; }
 
-    /// <summary>Messages that nodes have sent each other for them.</summary>
+    /// <summary>Messages sent between nodes for those requests.</summary>
     public required long Messages { get; init; }
 
-    /// <summary>Messages of the transport that these travelled in.</summary>
+    /// <summary>Transport frames that carried those messages.</summary>
     public required long Frames { get; init; }
 
-    /// <summary>Records that the nodes hold: a key counts once for each copy.</summary>
+    /// <summary>Stored records, counting each replica of a key.</summary>
     public required long Copies { get; init; }
 
-    /// <summary>Bytes of the processes that are in RAM.</summary>
+    /// <summary>Resident memory in bytes.</summary>
     public required long Memory { get; init; }
 
-    /// <summary>How many of these bytes are records that stores keep because they were written or read lately, which have a limit.</summary>
+    /// <summary>The bytes of <see cref="Memory"/> that the bounded row caches use.</summary>
     public required long Cached { get; init; }
 
-    /// <summary>What is still to be done of past requests: those being coordinated, writes that wait for the store, hints.</summary>
+    /// <summary>Pending work: requests in flight, queued writes and hints.</summary>
     public required long InFlight { get; init; }
 
-    /// <summary>Adds up what nodes answer.</summary>
+    /// <summary>Sums the nodes' /stats responses.</summary>
     public static FleetStats Sum(IReadOnlyCollection<JsonElement> answers)
     {
         return new FleetStats
@@ -44,12 +44,12 @@ internal sealed record FleetStats
     }
 
     /// <summary>
-    /// Remote messages for each operation since then: those between nodes, and two for each time that a client has turned to a node, its
-    /// request and the answer. So a request that is sent again is paid for.
+    /// Returns the remote messages per operation since an earlier snapshot: those between nodes, plus a request and a
+    /// response per client attempt. Retries therefore count.
     /// </summary>
     public double MessagesPerOperation(FleetStats before, long operations) =>
         (Messages - before.Messages + (2.0 * (Requests - before.Requests))) / operations;
 
-    /// <summary>Bytes of memory for each copy of a key that has been added since then, without records that are kept as long as there is room.</summary>
+    /// <summary>Returns the memory growth in bytes per added replica, excluding the row caches.</summary>
     public double BytesPerCopy(FleetStats before) => (Memory - Cached - before.Memory + before.Cached) / (double)(Copies - before.Copies);
 }

@@ -3,17 +3,17 @@ using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>Processes of one of the peers that speak in frames: the skeleton, ping-pong or DistributedData.</summary>
-internal sealed class FrameFleet : IDriven, IAsyncDisposable
+/// <summary>The processes of a baseline: the quorum skeleton, ping-pong or DistributedData.</summary>
+internal sealed class FrameFleet : ILoadTarget, IAsyncDisposable
 {
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
     private readonly List<ChildProcess> _processes = [];
     private readonly string _nodes;
 
     private FrameFleet(string nodes) => _nodes = nodes;
 
-    /// <summary>Starts them one after the other, since each connects to those before it.</summary>
-    public static async Task<FrameFleet> Start(BenchEnvironment place, string program, int nodes, string[] options, CancellationToken cancel)
+    /// <summary>Starts the nodes sequentially, because each connects to its predecessors.</summary>
+    public static async Task<FrameFleet> Start(BenchEnvironment env, string program, int nodes, string[] options, CancellationToken cancel)
     {
         var ports = FreePorts.Next(nodes);
         var fleet = new FrameFleet(string.Join(',', ports.Select(static p => $"127.0.0.1:{p}")));
@@ -22,10 +22,10 @@ internal sealed class FrameFleet : IDriven, IAsyncDisposable
             foreach (var port in ports)
             {
                 var process = ChildProcess.Start(
-                    $"{program}{fleet._processes.Count + 1}", place,
-                    [place.Programs.Load, program, "--role", "replica", "--port", $"{port}", "--peers", fleet._nodes, .. options]);
+                    $"{program}{fleet._processes.Count + 1}", env,
+                    [env.Programs.Load, program, "--role", "replica", "--port", $"{port}", "--peers", fleet._nodes, .. options]);
                 fleet._processes.Add(process);
-                await process.Line(static line => line == "ready", StartPatience, cancel);
+                await process.Line(static line => line == "ready", StartTimeout, cancel);
             }
 
             return fleet;
@@ -37,7 +37,7 @@ internal sealed class FrameFleet : IDriven, IAsyncDisposable
         }
     }
 
-    /// <summary>The command line of their client.</summary>
+    /// <summary>Returns the command line of the baseline's client.</summary>
     public string[] Client(string program, params string[] options) => [program, "--role", "client", "--nodes", _nodes, .. options];
 
     /// <inheritdoc/>
@@ -46,7 +46,7 @@ internal sealed class FrameFleet : IDriven, IAsyncDisposable
     /// <inheritdoc/>
     public void CheckAlive()
     {
-        if (_processes.FirstOrDefault(static p => p.IsLost) is { } lost) throw lost.Lost();
+        if (_processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
     }
 
     public async ValueTask DisposeAsync()

@@ -4,70 +4,70 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>Processes that a load drives.</summary>
-internal interface IDriven
+/// <summary>The server processes under load.</summary>
+internal interface ILoadTarget
 {
-    /// <summary>Processor time that those that run have taken so far.</summary>
+    /// <summary>The total CPU time of the running processes.</summary>
     TimeSpan Processor { get; }
 
-    /// <summary>Fails when one has ended that nobody has killed.</summary>
-    /// <exception cref="BenchException">One has.</exception>
+    /// <summary>Checks that no process has exited unexpectedly.</summary>
+    /// <exception cref="BenchException">A process has exited.</exception>
     void CheckAlive();
 }
 
-/// <summary>A measured load in a process of its own.</summary>
+/// <summary>Runs a load generator in a child process.</summary>
 internal static class Load
 {
-    /// <summary>The longest that a load may take, with the keys that it writes before.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+    /// <summary>The time limit of a load, including preloading its keys.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
-    /// <summary>Carries it out, and looks that nobody is lost.</summary>
-    /// <param name="place">Where, and how long.</param>
-    /// <param name="name">What the sample is called.</param>
-    /// <param name="driven">Whom it drives.</param>
+    /// <summary>Runs a load, measures the servers' CPU time and checks that none of them crashed.</summary>
+    /// <param name="env">The run's settings.</param>
+    /// <param name="name">The sample's name.</param>
+    /// <param name="target">The servers under load.</param>
     /// <param name="command">The load's command line.</param>
-    /// <param name="options">More of its options; what is usual is added.</param>
-    /// <param name="cancel">Ends it early.</param>
-    /// <param name="bed">Where clients live; on 127.0.0.1 when null.</param>
+    /// <param name="options">Extra options; defaults are added.</param>
+    /// <param name="cancel">Cancels the load.</param>
+    /// <param name="bed">The clients' network, or null for loopback.</param>
     public static async Task<Sample> Measure(
-        BenchEnvironment place, string name, IDriven driven, string[] command, string[] options, CancellationToken cancel, Testbed? bed = null)
+        BenchEnvironment env, string name, ILoadTarget target, string[] command, string[] options, CancellationToken cancel, Testbed? bed = null)
     {
         var before = TimeSpan.Zero;
-        var report = await Run(place, command, options, cancel, () =>
+        var report = await Run(env, command, options, cancel, () =>
         {
-            before = driven.Processor;
+            before = target.Processor;
             return Task.CompletedTask;
         }, bed);
-        var used = driven.Processor - before;
-        driven.CheckAlive();
+        var used = target.Processor - before;
+        target.CheckAlive();
         return Sample.Of(name, report, used);
     }
 
-    /// <summary>Carries it out.</summary>
-    /// <param name="place">Where, and how long.</param>
-    /// <param name="command">The load and whom it drives.</param>
-    /// <param name="options">More of its options; what is usual is added.</param>
-    /// <param name="cancel">Ends it early.</param>
-    /// <param name="onMeasuring">Called when what counts has begun.</param>
-    /// <param name="bed">Where clients live; on 127.0.0.1 when null.</param>
-    /// <param name="log">What its log is called; of two at a time each has its own.</param>
+    /// <summary>Runs a load and returns its report.</summary>
+    /// <param name="env">The run's settings.</param>
+    /// <param name="command">The load's command line.</param>
+    /// <param name="options">Extra options; defaults are added.</param>
+    /// <param name="cancel">Cancels the load.</param>
+    /// <param name="onMeasuring">Called when the warm-up ends.</param>
+    /// <param name="bed">The clients' network, or null for loopback.</param>
+    /// <param name="log">The log's name, which must differ between concurrent loads.</param>
     public static async Task<LoadReport> Run(
-        BenchEnvironment place, string[] command, string[] options, CancellationToken cancel, Func<Task>? onMeasuring = null, Testbed? bed = null,
+        BenchEnvironment env, string[] command, string[] options, CancellationToken cancel, Func<Task>? onMeasuring = null, Testbed? bed = null,
         string log = "load")
     {
-        List<string> line = [place.Host, place.Programs.Load, .. command, .. options];
-        Usual("--seconds", place.Seconds);
-        Usual("--warm-up", place.WarmUp);
-        // Requests that come by the clock leave a pool's threads waiting, and those would look for work on the processors that the nodes share with them.
+        List<string> line = [env.Host, env.Programs.Load, .. command, .. options];
+        Usual("--seconds", env.Seconds);
+        Usual("--warm-up", env.WarmUp);
+        // At a fixed rate, idle thread pool threads would spin on the cores that the nodes need.
         (string, string)? variable = line.Contains("--rate") ? ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0") : null;
-        await using var process = ChildProcess.Start(log, place, bed?.Command(null, [.. line]) ?? [.. line], variable: variable);
+        await using var process = ChildProcess.Start(log, env, bed?.Command(null, [.. line]) ?? [.. line], variable: variable);
         if (onMeasuring is not null)
         {
-            await process.Line(static said => said == "measuring", Patience, cancel);
+            await process.Line(static output => output == "measuring", MaxWait, cancel);
             await onMeasuring();
         }
 
-        return LoadReport.Parse(await process.Line(static said => LoadReport.Parse(said) is not null, Patience, cancel))!;
+        return LoadReport.Parse(await process.Line(static output => LoadReport.Parse(output) is not null, MaxWait, cancel))!;
 
         void Usual(string option, int value)
         {

@@ -4,22 +4,22 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>A cluster of node processes on this machine, as its users would start it but for addresses and ports.</summary>
-internal sealed class NodeFleet : IDriven, IAsyncDisposable
+/// <summary>A local cluster of node processes, with default settings except for addresses and ports.</summary>
+internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
 {
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly BenchEnvironment _place;
     private readonly string _folder, _name;
     private readonly Testbed _bed;
     private readonly ChildProcess?[] _processes;
     private readonly HttpClient _http;
-    private readonly int _founders;
+    private readonly int _initialMembers;
     private readonly Func<int, string>? _zoneOf;
 
-    private NodeFleet(BenchEnvironment place, int founders, int nodes, string engine, Testbed? bed, Func<int, string>? zoneOf, string name)
+    private NodeFleet(BenchEnvironment env, int founders, int nodes, string engine, Testbed? bed, Func<int, string>? zoneOf, string name)
     {
-        (_place, _founders, Engine, _zoneOf, _name) = (place, founders, engine, zoneOf, name);
-        _folder = place.EmptyFolder();
+        (_place, _initialMembers, Engine, _zoneOf, _name) = (env, founders, engine, zoneOf, name);
+        _folder = env.EmptyFolder();
         _bed = bed ?? new LoopbackTestbed(nodes);
         _http = new HttpClient(_bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(30) };
         _processes = new ChildProcess?[nodes];
@@ -28,26 +28,26 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; }
 
-    /// <summary>Akka.Remote's addresses of the first members, for clients.</summary>
-    public string Contacts => string.Join(',', Enumerable.Range(0, _founders).Select(RemoteOf));
+    /// <summary>The Akka.Remote addresses of the initial members, comma-separated.</summary>
+    public string Contacts => string.Join(',', Enumerable.Range(0, _initialMembers).Select(RemoteOf));
 
-    /// <summary>HTTP addresses of the first members.</summary>
-    public string Urls => string.Join(',', Enumerable.Range(0, _founders).Select(_bed.Url));
+    /// <summary>The HTTP URLs of the initial members, comma-separated.</summary>
+    public string Urls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.Url));
 
     /// <summary>Starts nodes and waits until each reaches all others.</summary>
-    /// <param name="place">Where.</param>
-    /// <param name="nodes">How many first members.</param>
+    /// <param name="env">The run's settings.</param>
+    /// <param name="nodes">The number of initial members.</param>
     /// <param name="engine">The storage engine.</param>
-    /// <param name="cancel">Gives up.</param>
-    /// <param name="more">How many places to keep for nodes that join later.</param>
-    /// <param name="bed">Where they live, which is not theirs to dispose of; on 127.0.0.1 when null.</param>
-    /// <param name="zoneOf">The zones of the first members; null for none.</param>
+    /// <param name="cancel">Cancels the wait.</param>
+    /// <param name="more">The number of addresses to reserve for nodes that join later.</param>
+    /// <param name="bed">The network, which the caller disposes, or null for loopback.</param>
+    /// <param name="zoneOf">Returns an initial member's zone; null for no zones.</param>
     /// <param name="name">The cluster's name.</param>
     public static async Task<NodeFleet> Start(
-        BenchEnvironment place, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
+        BenchEnvironment env, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
         string name = "dynamo")
     {
-        var fleet = new NodeFleet(place, nodes, nodes + more, engine, bed, zoneOf, name);
+        var fleet = new NodeFleet(env, nodes, nodes + more, engine, bed, zoneOf, name);
         try
         {
             for (var node = 0; node < nodes; node++) fleet.Start(node);
@@ -64,10 +64,10 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
     /// <summary>A node's HTTP address.</summary>
     public string UrlOf(int node) => _bed.Url(node);
 
-    /// <summary>Starts a node: a first member, or one that is to join.</summary>
+    /// <summary>Starts an initial member or a joining node.</summary>
     public void Start(int node)
     {
-        var members = string.Join(',', Enumerable.Range(0, _founders).Select(MemberOf));
+        var members = string.Join(',', Enumerable.Range(0, _initialMembers).Select(MemberOf));
         List<string> settings =
         [
             $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
@@ -75,13 +75,13 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
             $"dynamo.storage.folder={Path.Combine(_folder, Testbed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
             $"dynamo.cluster.name={_name}",
         ];
-        if (node >= _founders) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
+        if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(
             Testbed.NameOf(node), _place,
             _bed.Command(node, [_place.Host, _place.Programs.Node, .. settings.SelectMany(static s => (string[])["-D", s])]), isQuiet: true);
     }
 
-    /// <summary>Kills a node as a crash does.</summary>
+    /// <summary>Kills a node's process.</summary>
     public async Task Kill(int node)
     {
         var process = _processes[node]!;
@@ -96,24 +96,24 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
     /// <inheritdoc/>
     public void CheckAlive()
     {
-        if (_processes.FirstOrDefault(static p => p is { IsLost: true }) is { } lost) throw lost.Lost();
+        if (_processes.FirstOrDefault(static p => p is { HasCrashed: true }) is { } lost) throw lost.Lost();
     }
 
-    /// <summary>Waits until so many of the first nodes answer and reach each other.</summary>
+    /// <summary>Waits until the first <paramref name="nodes"/> nodes can reach each other.</summary>
     public Task WhenConnected(int nodes, CancellationToken cancel) => Until(
         async () =>
         {
             for (var node = 0; node < nodes; node++)
-                if (await Ask(node, "/admin/cluster", cancel) is not { } cluster || Reachable(cluster) < nodes) return false;
+                if (await Get(node, "/admin/cluster", cancel) is not { } cluster || Reachable(cluster) < nodes) return false;
             return true;
         },
-        "the nodes have not reached each other", cancel, StartPatience * Math.Max(1, nodes / 3.0));
+        "the nodes have not reached each other", cancel, StartTimeout * Math.Max(1, nodes / 3.0));
 
-    /// <summary>Waits for a condition, for a generous time.</summary>
-    public async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel, TimeSpan? patience = null)
+    /// <summary>Polls a condition. On timeout, throws with <paramref name="otherwise"/> in the message.</summary>
+    public async Task Until(Func<Task<bool>> condition, string otherwise, CancellationToken cancel, TimeSpan? timeout = null)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(patience ?? StartPatience);
+        limit.CancelAfter(timeout ?? StartTimeout);
         try
         {
             while (!await condition())
@@ -124,12 +124,12 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            throw new BenchException($"After {(patience ?? StartPatience).TotalSeconds:0} seconds {otherwise}.");
+            throw new BenchException($"After {(timeout ?? StartTimeout).TotalSeconds:0} seconds {otherwise}.");
         }
     }
 
-    /// <summary>A node's answer to a GET; null while there is none.</summary>
-    public async Task<JsonElement?> Ask(int node, string path, CancellationToken cancel)
+    /// <summary>Sends a GET and returns the JSON response, or null on failure.</summary>
+    public async Task<JsonElement?> Get(int node, string path, CancellationToken cancel)
     {
         try
         {
@@ -141,42 +141,42 @@ internal sealed class NodeFleet : IDriven, IAsyncDisposable
         }
     }
 
-    /// <summary>What all first members tell of themselves; null while one does not answer.</summary>
+    /// <summary>Sums the statistics of the initial members. Returns null if one does not respond.</summary>
     public async Task<FleetStats?> Stats(CancellationToken cancel)
     {
         List<JsonElement> answers = [];
-        for (var node = 0; node < _founders; node++)
+        for (var node = 0; node < _initialMembers; node++)
         {
-            if (await Ask(node, "/stats", cancel) is not { } answer) return null;
+            if (await Get(node, "/stats", cancel) is not { } answer) return null;
             answers.Add(answer);
         }
 
         return FleetStats.Sum(answers);
     }
 
-    /// <summary>Whether the first members have compared all that they were to compare soon: after a start, a return, or for a repair.</summary>
+    /// <summary>Returns whether the anti-entropy exchanges triggered by a start or a repair have finished.</summary>
     public async Task<bool> HasCompared(CancellationToken cancel)
     {
-        for (var node = 0; node < _founders; node++)
+        for (var node = 0; node < _initialMembers; node++)
         {
-            if (await Ask(node, "/admin/repair", cancel) is not { } answer) return false;
+            if (await Get(node, "/admin/repair", cancel) is not { } answer) return false;
             if (answer.GetProperty("pairs_left").GetInt32() > 0) return false;
         }
 
         return true;
     }
 
-    /// <summary>Has a node do something.</summary>
-    /// <exception cref="BenchException">It refuses.</exception>
+    /// <summary>Sends a POST to a node.</summary>
+    /// <exception cref="BenchException">The node rejected the request.</exception>
     public async Task Post(int node, string path, CancellationToken cancel, string? json = null)
     {
         using var body = json is null ? null : new StringContent(json, System.Text.Encoding.UTF8, "application/json");
         using var answer = await _http.PostAsync(new Uri(UrlOf(node) + path), body, cancel);
         if (!answer.IsSuccessStatusCode)
-            throw new BenchException($"POST {path} is answered {(int)answer.StatusCode}: {(await answer.Content.ReadAsStringAsync(cancel)).Trim()}");
+            throw new BenchException($"POST {path} returned {(int)answer.StatusCode}: {(await answer.Content.ReadAsStringAsync(cancel)).Trim()}");
     }
 
-    /// <summary>Stops all nodes in order; the bytes that their folders have then.</summary>
+    /// <summary>Stops all nodes gracefully and returns the total size of their data in bytes.</summary>
     public async Task<long> Stop()
     {
         foreach (var process in _processes.OfType<ChildProcess>()) await process.DisposeAsync();

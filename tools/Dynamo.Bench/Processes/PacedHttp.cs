@@ -6,7 +6,7 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>Puts of new keys, each with a get of it, at a steady rate over HTTP, to some nodes in turn.</summary>
+/// <summary>A fixed-rate HTTP load that puts and then gets new keys, round-robin over some nodes.</summary>
 /// <param name="http">The connections.</param>
 /// <param name="urls">The nodes.</param>
 /// <param name="query">Parameters of every request, such as <c>?r=1</c>.</param>
@@ -23,7 +23,7 @@ internal sealed class PacedHttp(HttpClient http, IReadOnlyList<string> urls, str
     /// <summary>Keys whose puts were acknowledged.</summary>
     public IReadOnlyCollection<string> Written => _written;
 
-    /// <summary>Carries it out, for as long as what counts is measured; a run before it warms up.</summary>
+    /// <summary>Runs the load for the given time.</summary>
     public async Task Run(int perSecond, TimeSpan length, CancellationToken cancel)
     {
         (_gets, _puts) = (new LatencyHistogram(), new LatencyHistogram());
@@ -39,7 +39,7 @@ internal sealed class PacedHttp(HttpClient http, IReadOnlyList<string> urls, str
         await Task.WhenAll(all);
     }
 
-    /// <summary>What was measured.</summary>
+    /// <summary>Returns the measurements as a sample.</summary>
     public Sample Sample(string name) => new(
         name,
         new SortedDictionary<string, double>(StringComparer.Ordinal)
@@ -53,13 +53,13 @@ internal sealed class PacedHttp(HttpClient http, IReadOnlyList<string> urls, str
         },
         new SortedDictionary<string, long>(_errors, StringComparer.Ordinal));
 
-    /// <summary>How many of the acknowledged keys a node does not show.</summary>
-    public async Task<int> Lost(HttpClient asker, string url, CancellationToken cancel)
+    /// <summary>Counts the acknowledged keys that a node does not return.</summary>
+    public async Task<int> Lost(HttpClient client, string url, CancellationToken cancel)
     {
         var lost = 0;
         await Parallel.ForEachAsync(_written, new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancel }, async (key, token) =>
         {
-            using var answer = await asker.GetAsync(new Uri(Address(url, key)), token);
+            using var answer = await client.GetAsync(new Uri(Address(url, key)), token);
             if (answer.StatusCode == HttpStatusCode.NotFound) Interlocked.Increment(ref lost);
             else answer.EnsureSuccessStatusCode();
         });
@@ -81,7 +81,7 @@ internal sealed class PacedHttp(HttpClient http, IReadOnlyList<string> urls, str
     private async Task<bool> Timed(LatencyHistogram took, Func<Task<HttpResponseMessage>> request)
     {
         var began = Stopwatch.GetTimestamp();
-        var error = "";
+        string? error = null;
         try
         {
             using var answer = await request();
@@ -93,7 +93,7 @@ internal sealed class PacedHttp(HttpClient http, IReadOnlyList<string> urls, str
         }
 
         took.Record(Stopwatch.GetElapsedTime(began));
-        if (error.Length > 0) _errors.AddOrUpdate(error, 1, static (_, count) => count + 1);
-        return error.Length == 0;
+        if (error is not null) _errors.AddOrUpdate(error, 1, static (_, count) => count + 1);
+        return error is null;
     }
 }

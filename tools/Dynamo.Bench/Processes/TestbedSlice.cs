@@ -2,10 +2,10 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>A part of a bed that a cluster and its clients have for themselves.</summary>
-/// <param name="bed">The bed.</param>
-/// <param name="first">Where the first node lives.</param>
-/// <param name="clients">Where its clients do, counted from there.</param>
+/// <summary>The namespaces of a shared testbed that belong to one cluster and its clients.</summary>
+/// <param name="bed">The shared testbed.</param>
+/// <param name="first">The index of the first node's namespace.</param>
+/// <param name="clients">The index of the clients' namespace, relative to the first node's.</param>
 internal sealed class TestbedSlice(NamespaceTestbed bed, int first, int clients) : Testbed
 {
     /// <summary>The address of the clients.</summary>

@@ -9,19 +9,19 @@ internal static class ToolBench
     private static readonly (string Property, string Figure)[] Latencies =
         [("p50", Sample.AllP50), ("p99", Sample.AllP99), ("p999", Sample.AllP999), ("max", "all_max_ms")];
 
-    /// <summary>Carries out a closed loop.</summary>
-    public static async Task<Sample> Run(BenchEnvironment place, string name, int clients, string[] options, CancellationToken cancel)
+    /// <summary>Runs a closed-loop load.</summary>
+    public static async Task<Sample> Run(BenchEnvironment env, string name, int clients, string[] options, CancellationToken cancel)
     {
         await using var process = ChildProcess.Start(
-            "tool", place,
+            "tool", env,
             [
-                place.Programs.Tool, "bench", "--json", "--clients", $"{clients}", "--seconds", $"{place.Seconds}", "--warm-up", $"{place.WarmUp}",
+                env.Programs.Tool, "bench", "--json", "--clients", $"{clients}", "--seconds", $"{env.Seconds}", "--warm-up", $"{env.WarmUp}",
                 .. options,
             ]);
-        return Read(name, await process.Line(static line => line.StartsWith('{'), Load.Patience, cancel));
+        return Read(name, await process.Line(static line => line.StartsWith('{'), Load.MaxWait, cancel));
     }
 
-    /// <summary>Reads its one line of JSON.</summary>
+    /// <summary>Parses the command's JSON output.</summary>
     public static Sample Read(string name, string line)
     {
         using var json = JsonDocument.Parse(line);

@@ -6,8 +6,8 @@ using Dynamo.Cli.Bench;
 namespace Dynamo.Bench.Scenarios;
 
 /// <summary>
-/// The disk by itself, at what the promised rate asks of it: as many files as there are nodes, each of which gets a page and a
-/// flush so many times a second. No durable write is quicker than that.
+/// Measures the raw disk at the write rate of the latency scenario: one file per node, with a page write and a flush
+/// per replica write. This is a lower bound on durable write latency.
 /// </summary>
 internal static class DiskScenario
 {
@@ -16,16 +16,16 @@ internal static class DiskScenario
     // Half of the requests are puts, each with three copies.
     private static readonly TimeSpan Every = TimeSpan.FromSeconds(Files / (RateScenarios.PerSecond / 2.0 * 3));
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var folder = place.EmptyFolder();
+        var folder = env.EmptyFolder();
         var took = new LatencyHistogram();
         await Task.WhenAll(Enumerable.Range(0, Files).Select(i => Task.Factory.StartNew(
-            () => Write(Path.Combine(folder, $"{i}"), TimeSpan.FromSeconds(place.LongSeconds), took, cancel),
+            () => Write(Path.Combine(folder, $"{i}"), TimeSpan.FromSeconds(env.LongSeconds), took, cancel),
             cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
-        place.EmptyFolder();
+        env.EmptyFolder();
         yield return new Sample(
-            "disk", (Sample.OpsPerSecond, took.Count / (double)place.LongSeconds), ("put_p50_ms", took.Percentile(0.5).TotalMilliseconds),
+            "disk", (Sample.OpsPerSecond, took.Count / (double)env.LongSeconds), ("put_p50_ms", took.Percentile(0.5).TotalMilliseconds),
             ("put_p99_ms", took.Percentile(0.99).TotalMilliseconds), ("put_p999_ms", took.Percentile(0.999).TotalMilliseconds),
             ("put_max_ms", took.Max.TotalMilliseconds));
     }

@@ -22,24 +22,24 @@ internal static class EnginesScenario
 
     /// <summary>Measures the same mixed load on three nodes of each engine.</summary>
     public static async IAsyncEnumerable<Sample> Throughput(
-        BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var engine in (string[])["sqlite", Persistence])
         {
-            await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
+            await using var fleet = await NodeFleet.Start(env, Nodes, engine, cancel);
             yield return await Load.Measure(
-                place, ThroughputOf(engine), fleet, OurScenarios.Client(fleet), ["--in-flight", $"{InFlight}"], cancel);
+                env, ThroughputOf(engine), fleet, OurScenarios.Client(fleet), ["--in-flight", $"{InFlight}"], cancel);
         }
     }
 
     /// <summary>Measures the time from starting a killed node's process until it serves all its keys.</summary>
     public static async IAsyncEnumerable<Sample> Recovery(
-        BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var keys = place.GrowthKeys[^1];
-        await using var fleet = await NodeFleet.Start(place, 1, "sqlite", cancel);
+        var keys = env.GrowthKeys[^1];
+        await using var fleet = await NodeFleet.Start(env, 1, "sqlite", cancel);
         await fleet.Kill(0);
-        await Task.Run(() => Fill(Path.Combine(place.Data, Testbed.NameOf(0)), keys), cancel);
+        await Task.Run(() => Fill(Path.Combine(env.Data, Testbed.NameOf(0)), keys), cancel);
         yield return await Restart("recovery sqlite");
         fleet.Engine = Persistence;
         yield return await Restart($"conversion to {Persistence}");

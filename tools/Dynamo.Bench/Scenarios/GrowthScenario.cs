@@ -4,12 +4,12 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>What a request costs when there is more: a hundred times as many keys, or three times as many nodes.</summary>
+/// <summary>Measures how request cost scales with 100 times the keys or three times the nodes.</summary>
 /// <remarks>
-/// Latency is measured on SQLite, since that is what people run, and since a store is where many keys could cost something: its pages no
-/// longer fit into its cache. Messages are counted in memory, where nothing but the number of nodes differs, and at a rate that nine nodes
-/// on a small machine bear: a node that is silent for too long is replaced by another one, which costs messages. How many of them share
-/// a frame depends on the rate, so their number is the cost, and the frames are told beside.
+/// Latency is measured on SQLite, the production engine, whose pages stop fitting in its cache as keys are added.
+/// Messages are counted on the memory engine, at a rate that nine nodes sustain on a small machine, because timeouts
+/// would add requests to fallbacks. Batching into frames depends on the rate, so messages are the cost metric and
+/// frames are informational.
 /// </remarks>
 internal static class GrowthScenario
 {
@@ -17,43 +17,43 @@ internal static class GrowthScenario
     public const string MessagesPerOperation = "messages_per_op", BytesPerIdleKey = "bytes_per_idle_key";
 
     private const int InFlightWriting = 256, CountedPerSecond = 200, Connections = 18, Nodes = 3;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(15);
     private static readonly int[] NodeCounts = [Nodes, 9];
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await foreach (var sample in Keys(place, "sqlite", isTimed: true, cancel)) yield return sample;
-        await foreach (var sample in Keys(place, "memory", isTimed: false, cancel)) yield return sample;
+        await foreach (var sample in Keys(env, "sqlite", isTimed: true, cancel)) yield return sample;
+        await foreach (var sample in Keys(env, "memory", isTimed: false, cancel)) yield return sample;
         foreach (var nodes in NodeCounts)
-            await foreach (var sample in Messages(place, nodes, cancel)) yield return sample;
+            await foreach (var sample in Messages(env, nodes, cancel)) yield return sample;
     }
 
-    /// <summary>The name of the sample about so many keys.</summary>
+    /// <summary>Returns the sample name for a key count.</summary>
     public static string OfKeys(int keys) => $"growth keys {keys}";
 
-    /// <summary>The name of the sample about so many nodes, and whether clients send requests to owners.</summary>
+    /// <summary>Returns the sample name for a node count and routing mode.</summary>
     public static string OfNodes(int nodes, bool isClientDriven) => $"growth {(isClientDriven ? "client" : "server")}-driven {nodes}";
 
     private static async IAsyncEnumerable<Sample> Keys(
-        BenchEnvironment place, string engine, bool isTimed, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment env, string engine, bool isTimed, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, engine, cancel);
         FleetStats? few = null;
-        foreach (var keys in place.GrowthKeys)
+        foreach (var keys in env.GrowthKeys)
         {
-            // After the writing the same load at both sizes, as many requests in flight as the nodes are likely to see: so it has made
-            // code as quick and heaps as large as they become, and what differs afterwards is the keys'.
+            // Run the same warm-up at both sizes, so that JIT state and heap size are equal and only the key count
+            // differs.
             await Load.Run(
-                place, OurScenarios.Client(fleet),
-                ["--keys", $"{keys}", "--in-flight", $"{InFlightWriting}", "--seconds", $"{place.WarmUp}", "--warm-up", "0"], cancel);
-            await Settle(place, fleet, cancel);
+                env, OurScenarios.Client(fleet),
+                ["--keys", $"{keys}", "--in-flight", $"{InFlightWriting}", "--seconds", $"{env.WarmUp}", "--warm-up", "0"], cancel);
+            await Settle(env, fleet, cancel);
             if (isTimed)
             {
                 yield return await Load.Measure(
-                    place, OfKeys(keys), fleet, OurScenarios.Client(fleet),
+                    env, OfKeys(keys), fleet, OurScenarios.Client(fleet),
                     [
                         "--keys", $"{keys}", "--no-load", "true", "--rate", $"{RateScenarios.PerSecond}",
-                        "--warm-up", $"{place.LongSeconds / 2}", "--seconds", $"{place.LongSeconds}",
+                        "--warm-up", $"{env.LongSeconds / 2}", "--seconds", $"{env.LongSeconds}",
                     ],
                     cancel);
             }
@@ -71,41 +71,41 @@ internal static class GrowthScenario
 
     private static double Mebibytes(long bytes) => Math.Round(bytes / (double)Nodes / (1 << 20), 1);
 
-    // What a start and so many writes leave behind is not the cost of keys that lie there: each pair of stores is compared, the log is
-    // copied into the file, what was garbage is collected, and the disk is rested.
-    private static async Task Settle(BenchEnvironment place, NodeFleet fleet, CancellationToken cancel)
+    // Waits out the effects of startup and preloading: anti-entropy, WAL checkpoints, garbage collection and disk
+    // throttling.
+    private static async Task Settle(BenchEnvironment env, NodeFleet fleet, CancellationToken cancel)
     {
-        await fleet.Until(() => fleet.HasCompared(cancel), "pairs were left to be compared", cancel, Patience);
+        await fleet.Until(() => fleet.HasCompared(cancel), "anti-entropy has not finished", cancel, MaxWait);
         await WhenQuiet(fleet, cancel);
-        await Task.Delay(place.Rest, cancel);
+        await Task.Delay(env.Rest, cancel);
     }
 
-    /// <summary>Waits until no request, write or hint is under way.</summary>
+    /// <summary>Waits until no request, write or hint is pending.</summary>
     internal static async Task<FleetStats> WhenQuiet(NodeFleet fleet, CancellationToken cancel)
     {
         FleetStats? stats = null;
         await fleet.Until(
-            async () => (stats = await fleet.Stats(cancel)) is { InFlight: 0 }, "requests, writes or hints were left", cancel, Patience);
+            async () => (stats = await fleet.Stats(cancel)) is { InFlight: 0 }, "requests, writes or hints are still pending", cancel, MaxWait);
         return stats!;
     }
 
-    private static async IAsyncEnumerable<Sample> Messages(BenchEnvironment place, int nodes, [EnumeratorCancellation] CancellationToken cancel)
+    private static async IAsyncEnumerable<Sample> Messages(BenchEnvironment env, int nodes, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, nodes, "memory", cancel);
-        await Load.Run(place, OurScenarios.Client(fleet), ["--rate", $"{CountedPerSecond}"], cancel);
+        await using var fleet = await NodeFleet.Start(env, nodes, "memory", cancel);
+        await Load.Run(env, OurScenarios.Client(fleet), ["--rate", $"{CountedPerSecond}"], cancel);
         yield return await Count(OfNodes(nodes, isClientDriven: true), async mix =>
         {
             var report = await Load.Run(
-                place, OurScenarios.Client(fleet),
+                env, OurScenarios.Client(fleet),
                 ["--rate", $"{CountedPerSecond}", "--no-load", "true", "--warm-up", "0", "--mix", mix], cancel);
             return (report.Measured.All?.Count, report.Measured.Errors);
         });
-        // A balancer in front of all nodes knows no owners: each connection goes to the next node. What was sent over HTTP is never sent
-        // again, so the operations are the requests that have come in.
+        // Like a load balancer, connections go round-robin regardless of ownership. HTTP requests are never retried, so
+        // operations equal requests received.
         yield return await Count(OfNodes(nodes, isClientDriven: false), async mix =>
         {
             var sample = await ToolBench.Run(
-                place with { WarmUp = 0 }, "http", Connections,
+                env with { WarmUp = 0 }, "http", Connections,
                 ["--nodes", fleet.Urls, "--rate", $"{CountedPerSecond}", "--no-load", "--mix", mix], cancel);
             return (null, sample.Errors);
         });
@@ -121,7 +121,7 @@ internal static class GrowthScenario
                 Errors = get.Errors.Count > 0 ? get.Errors : put.Errors,
             };
 
-            // Nothing is under way when the counters are read, so all that is counted belongs to these operations.
+            // The counters are read while the cluster is idle, so the difference belongs to these operations alone.
             async Task<(double Messages, double Frames, IReadOnlyDictionary<string, long> Errors)> CountOf(string mix)
             {
                 var before = await WhenQuiet(fleet, cancel);
@@ -129,7 +129,7 @@ internal static class GrowthScenario
                 var after = await WhenQuiet(fleet, cancel);
                 fleet.CheckAlive();
                 var operations = succeeded + errors.Values.Sum() ?? after.Requests - before.Requests;
-                if (operations == 0) throw new BenchException($"{name}: no operation was carried out.");
+                if (operations == 0) throw new BenchException($"{name}: no operation completed.");
                 return (after.MessagesPerOperation(before, operations), (after.Frames - before.Frames) / (double)operations, errors);
             }
         }

@@ -8,13 +8,13 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>What two index fields cost a put, and what a query costs among few keys and many.</summary>
+/// <summary>Measures the put overhead of two secondary index fields, and query latency by key count.</summary>
 internal static class IndexesScenario
 {
     /// <summary>The names of figures.</summary>
     public const string FindP50 = "find_p50_ms", FindP99 = "find_p99_ms";
 
-    /// <summary>What is written beside a value's body, as the load calls it.</summary>
+    /// <summary>The load generator's names for the data written in addition to a value's body.</summary>
     public const string Nothing = "nothing", Metadata = "metadata", Index = "index";
 
     private const int Nodes = 3, InFlight = 64, Turns = 2, Hits = 10, Range = 100_000, SlowReaders = 30, SlowBytes = 1024, SegmentBytes = 536;
@@ -23,25 +23,25 @@ internal static class IndexesScenario
     private const int LinuxMaxSegment = 2;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100), Watched = TimeSpan.FromSeconds(10);
 
-    /// <summary>The name of the sample about puts with something beside the body.</summary>
+    /// <summary>Returns the sample name for puts with the given additional data.</summary>
     public static string PutsWith(string extra) => $"indexes puts with {extra}";
 
-    /// <summary>The name of the sample about queries among so many keys.</summary>
+    /// <summary>Returns the sample name for queries at a key count.</summary>
     public static string Among(int keys) => $"indexes {Hits} among {keys}";
 
-    /// <summary>Durable puts without index fields, with their texts as metadata, and with the fields.</summary>
-    public static async IAsyncEnumerable<Sample> Puts(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Measures durable puts without index fields, with the same strings as metadata, and indexed.</summary>
+    public static async IAsyncEnumerable<Sample> Puts(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, "sqlite", cancel);
         string[] extras = [Nothing, Metadata, Index];
-        // Nodes become quicker for a while, whoever is measured first.
-        foreach (var extra in extras) await Load.Run(place, OurScenarios.Client(fleet), Options(extra, true, Math.Max(1, place.WarmUp / extras.Length)), cancel);
+        // Warm up every variant, so that JIT compilation does not penalize the first one.
+        foreach (var extra in extras) await Load.Run(env, OurScenarios.Client(fleet), Options(extra, true, Math.Max(1, env.WarmUp / extras.Length)), cancel);
         for (var turn = 0; turn < Turns; turn++)
         {
             foreach (var extra in extras)
-                yield return await Load.Measure(place, PutsWith(extra), fleet, OurScenarios.Client(fleet), Options(extra, false, place.Seconds), cancel);
+                yield return await Load.Measure(env, PutsWith(extra), fleet, OurScenarios.Client(fleet), Options(extra, false, env.Seconds), cancel);
 
-            // What comes last finds the disk as the others have left it.
+            // Alternate the order, because earlier loads affect the disk for later ones.
             Array.Reverse(extras);
         }
 
@@ -52,31 +52,31 @@ internal static class IndexesScenario
         ];
     }
 
-    /// <summary>Queries with ten hits among more and more keys, and a range of 100,000 that slow readers take.</summary>
-    public static async IAsyncEnumerable<Sample> Queries(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Measures ten-hit queries at growing key counts, and slow readers of a 100,000-key range.</summary>
+    public static async IAsyncEnumerable<Sample> Queries(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
-        foreach (var keys in place.IndexedKeys)
+        await using var fleet = await NodeFleet.Start(env, Nodes, "sqlite", cancel);
+        foreach (var keys in env.IndexedKeys)
         {
             await Load.Run(
-                place, OurScenarios.Client(fleet),
+                env, OurScenarios.Client(fleet),
                 ["--keys", $"{keys}", "--extra", Index, "--mix", "get", "--in-flight", "256", "--seconds", "1", "--warm-up", "0"], cancel);
             await GrowthScenario.WhenQuiet(fleet, cancel);
-            yield return await Find(place, fleet, keys, cancel);
+            yield return await Find(env, fleet, keys, cancel);
             if (keys == Range) yield return await ReadSlowly(fleet, cancel);
         }
     }
 
-    // One after the other, each at the next node.
-    private static async Task<Sample> Find(BenchEnvironment place, NodeFleet fleet, int keys, CancellationToken cancel)
+    // Sends queries sequentially, round-robin over the nodes.
+    private static async Task<Sample> Find(BenchEnvironment env, NodeFleet fleet, int keys, CancellationToken cancel)
     {
         var (took, random) = (new LatencyHistogram(), new Random(keys));
-        var length = TimeSpan.FromSeconds(place.WarmUp + place.Seconds);
+        var length = TimeSpan.FromSeconds(env.WarmUp + env.Seconds);
         for (var (began, i) = (Stopwatch.GetTimestamp(), 0); Stopwatch.GetElapsedTime(began) is var passed && passed < length; i++)
         {
             var from = Stopwatch.GetTimestamp();
-            var found = await fleet.Ask(i % Nodes, $"/buckets/bench/index/group_bin/g{random.Next(keys / Hits)}", cancel);
-            if (passed.TotalSeconds >= place.WarmUp) took.Record(Stopwatch.GetElapsedTime(from));
+            var found = await fleet.Get(i % Nodes, $"/buckets/bench/index/group_bin/g{random.Next(keys / Hits)}", cancel);
+            if (passed.TotalSeconds >= env.WarmUp) took.Record(Stopwatch.GetElapsedTime(from));
             if (found?.GetProperty("keys").GetArrayLength() is var hits && hits != Hits)
                 throw new BenchException($"A query among {keys} keys found {hits?.ToString(CultureInfo.InvariantCulture) ?? "no answer"}, not {Hits}.");
         }
@@ -89,7 +89,8 @@ internal static class IndexesScenario
 
     private static async Task<Sample> ReadSlowly(NodeFleet fleet, CancellationToken cancel)
     {
-        // The system keeps several MB for a connection on 127.0.0.1, where a segment has 64 KB: the whole range would fit, and nobody be slow.
+        // Loopback sockets buffer several MB with 64 KB segments. The whole range would fit, and slow readers would
+        // cause no backpressure.
         using var handler = new SocketsHttpHandler
         {
             ConnectCallback = static async (context, cancel) =>
@@ -103,9 +104,9 @@ internal static class IndexesScenario
         using var slowly = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         using var quickly = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        // All at one node, which has to bear them.
+        // All readers use the same node.
         var range = new Uri($"{fleet.UrlOf(0)}/buckets/bench/index/number_int/0/{long.MaxValue}?stream=true");
-        // What the first reader makes the node compile, and its heap grow to, is not the slow ones'.
+        // Warm up with one reader, so that JIT and heap growth are not attributed to the slow readers.
         var (_, alone) = await Read();
         var before = await Memory(fleet, cancel);
         var slow = Enumerable.Range(0, SlowReaders).Select(_ => ListsScenario.Read(slowly, range, SlowBytes, Pause, stop.Token)).ToList();
@@ -116,7 +117,7 @@ internal static class IndexesScenario
         await stop.CancelAsync();
         await Task.WhenAll(slow);
         fleet.CheckAlive();
-        if (found != Range) throw new BenchException($"A range of {Range} keys has shown {found}.");
+        if (found != Range) throw new BenchException($"A range of {Range} keys returned {found}.");
         return new Sample(
             "indexes range", ("mib_of_node_before", before), ("mib_of_node_with_slow_readers", most), ("slow_readers_left", left),
             ("seconds_alone", Math.Round(alone.TotalSeconds, 2)), ("seconds_beside_slow_readers", Math.Round(took.TotalSeconds, 2)));
@@ -129,5 +130,5 @@ internal static class IndexesScenario
     }
 
     private static async Task<long> Memory(NodeFleet fleet, CancellationToken cancel) =>
-        (await fleet.Ask(0, "/stats", cancel))?.GetProperty("memory_total").GetInt64() >> 20 ?? 0;
+        (await fleet.Get(0, "/stats", cancel))?.GetProperty("memory_total").GetInt64() >> 20 ?? 0;
 }

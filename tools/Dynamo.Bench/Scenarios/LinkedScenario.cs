@@ -7,14 +7,14 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Two clusters and one store: what a link costs, and what it is good for.</summary>
+/// <summary>Measures the overhead, lag and failover of cross-cluster replication.</summary>
 /// <remarks>
 /// <code>
 ///   stockholm   node1 node2 node3 clients       40 ms each way       frankfurt   node1 node2 node3 clients
 /// </code>
-/// Each node lives in a network namespace of its own, and within a place packets take no time. One round goes through
-/// all of it: both places work by themselves and linked, in turns; each looks for what the other has written; stockholm
-/// dies under load, and comes back when much has been written in frankfurt.
+/// Each node has its own network namespace, with no latency inside a region. A round measures each cluster
+/// unlinked and linked, then the replication lag in both directions. Finally stockholm
+/// is killed under load, and restarted after a backlog of writes has built up in frankfurt.
 /// </remarks>
 internal static class LinkedScenario
 {
@@ -22,33 +22,33 @@ internal static class LinkedScenario
     public const string Shown = "linked, shown by the other place", ShownMax = "shown_max_ms", Back = "linked, a place comes back",
         Times = "bytes_for_one_that_differs";
 
-    /// <summary>The places.</summary>
+    /// <summary>The names of the two regions.</summary>
     public static readonly IReadOnlyList<string> Places = ["stockholm", "frankfurt"];
 
     private const string Late = "late", Bucket = "bench";
     private const int Turns = 2, PerSecond = 50, LateBytes = 1024;
     private static readonly PacketConditions Far = PacketConditions.Good with { Delay = TimeSpan.FromMilliseconds(40) };
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30), LookEvery = TimeSpan.FromMilliseconds(5), Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(30), LookEvery = TimeSpan.FromMilliseconds(5), Pause = TimeSpan.FromMilliseconds(50);
 
-    // How long the client library may take to see that a place is gone, generously.
+    // An upper bound on the time that the client library takes to detect a failed cluster.
     private static readonly TimeSpan Detection = TimeSpan.FromSeconds(10);
 
-    /// <summary>The name of the sample about a place's requests.</summary>
-    public static string Requests(string place, bool isLinked) => $"{place} {(isLinked ? "linked" : "by itself")}";
+    /// <summary>Returns the sample name for a region's requests.</summary>
+    public static string Requests(string region, bool isLinked) => $"{region} {(isLinked ? "linked" : "by itself")}";
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        // The bed's own clients are a few more in stockholm: who links the clusters lives there.
-        using var bed = NamespaceTestbed.TryMake(LinksScenario.OwnPrefix, Places.Count * LinkedBenchCluster.Seats, 1, out var reason) ?? throw new BenchException(reason);
+        // The testbed's own client namespace is in stockholm and is used to link the clusters.
+        using var bed = NamespaceTestbed.TryMake(LinksScenario.OwnPrefix, Places.Count * LinkedBenchCluster.NamespaceCount, 1, out var reason) ?? throw new BenchException(reason);
         foreach (var (from, to) in Ways) bed.Switch.Set(from, to, Far);
-        await using var stockholm = await LinkedBenchCluster.Start(Places[0], place, bed, 0, cancel);
-        await using var frankfurt = await LinkedBenchCluster.Start(Places[1], place, bed, 1, cancel);
+        await using var stockholm = await LinkedBenchCluster.Start(Places[0], env, bed, 0, cancel);
+        await using var frankfurt = await LinkedBenchCluster.Start(Places[1], env, bed, 1, cancel);
         LinkedBenchCluster[] both = [stockholm, frankfurt];
-        foreach (var side in both) await side.KeepOneVersion(Bucket, cancel);
+        foreach (var side in both) await side.DisableSiblings(Bucket, cancel);
 
-        // Nodes become quicker for a while, whatever they do first.
+        // Warm up first, so that JIT compilation does not penalize the first measurement.
         await Link();
-        await Task.WhenAll(both.Select(side => side.Drive(AtRate(Math.Max(place.WarmUp, place.LongSeconds), "--no-load", "false"), cancel)));
+        await Task.WhenAll(both.Select(side => side.Drive(AtRate(Math.Max(env.WarmUp, env.LongSeconds), "--no-load", "false"), cancel)));
         await Level();
         var isLinked = true;
         for (var turn = 0; turn < Turns; turn++)
@@ -58,18 +58,18 @@ internal static class LinkedScenario
                 if (next && !isLinked) await Link("--force");
                 else if (!next) await Tool("remove", frankfurt.Name);
                 isLinked = next;
-                foreach (var sample in await Task.WhenAll(both.Select(side => side.Measure(Requests(side.Name, next), AtRate(place.LongSeconds), cancel))))
+                foreach (var sample in await Task.WhenAll(both.Select(side => side.Measure(Requests(side.Name, next), AtRate(env.LongSeconds), cancel))))
                     yield return sample;
             }
         }
 
         await Link("--force");
-        yield return await Look(place, both, cancel);
-        yield return await Lose(place, stockholm, frankfurt, cancel);
+        yield return await Look(env, both, cancel);
+        yield return await Lose(env, stockholm, frankfurt, cancel);
 
         // Each key is written once.
         await frankfurt.Drive(
-            ["--bucket", Late, "--keys", $"{place.Hints}", "--value-bytes", $"{LateBytes}", "--mix", "get", "--seconds", "1", "--warm-up", "0"], cancel);
+            ["--bucket", Late, "--keys", $"{env.Hints}", "--value-bytes", $"{LateBytes}", "--mix", "get", "--seconds", "1", "--warm-up", "0"], cancel);
         var (before, watch) = (Carried(), Stopwatch.StartNew());
         for (var node = 0; node < LinkedBenchCluster.Nodes; node++) stockholm.Fleet.Start(node);
         await stockholm.Fleet.WhenConnected(LinkedBenchCluster.Nodes, cancel);
@@ -79,10 +79,10 @@ internal static class LinkedScenario
         int? there = null;
         await stockholm.Fleet.Until(
             async () => (there = await stockholm.Count(Late, cancel)) is not null, $"{stockholm.Name} could not be listed", cancel);
-        if (there != place.Hints) throw new BenchException($"Of {place.Hints} keys {there} are in {stockholm.Name}, and the link says that all are.");
+        if (there != env.Hints) throw new BenchException($"Only {there} of {env.Hints} keys are in {stockholm.Name} although the link reports no backlog.");
         yield return new Sample(
-            Back, ("keys", place.Hints), ("seconds_until_connected", Math.Round(connected.TotalSeconds, 1)), ("seconds_until_level", Math.Round(took.TotalSeconds, 1)),
-            ("mib_carried", carried >> 20), (Times, Math.Round(carried / ((double)place.Hints * LateBytes), 2)));
+            Back, ("keys", env.Hints), ("seconds_until_connected", Math.Round(connected.TotalSeconds, 1)), ("seconds_until_level", Math.Round(took.TotalSeconds, 1)),
+            ("mib_carried", carried >> 20), (Times, Math.Round(carried / ((double)env.Hints * LateBytes), 2)));
 
         async Task Link(params string[] more)
         {
@@ -91,12 +91,12 @@ internal static class LinkedScenario
         }
 
         Task Level() => stockholm.Fleet.Until(
-            async () => await stockholm.HasBroughtAll(cancel) && await frankfurt.HasBroughtAll(cancel), "one place lacked something of the other's", cancel, Patience);
+            async () => await stockholm.HasReplicatedAll(cancel) && await frankfurt.HasReplicatedAll(cancel), "one place lacked something of the other's", cancel, MaxWait);
 
         async Task Tool(params string[] what)
         {
-            string[] command = [place.Host, place.Programs.Tool, "link", .. what, "--url", stockholm.Fleet.UrlOf(0), "--json"];
-            await using var tool = ChildProcess.Start("link", place, bed.Command(null, command));
+            string[] command = [env.Host, env.Programs.Tool, "link", .. what, "--url", stockholm.Fleet.UrlOf(0), "--json"];
+            await using var tool = ChildProcess.Start("link", env, bed.Command(null, command));
             await tool.Line(static line => line.StartsWith('{'), TimeSpan.FromMinutes(2), cancel);
         }
 
@@ -104,12 +104,12 @@ internal static class LinkedScenario
     }
 
     private static IEnumerable<(int From, int To)> Ways =>
-        from one in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.Seats) + 1)
-        from other in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.Seats) + 1)
+        from one in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.NamespaceCount) + 1)
+        from other in Enumerable.Range(0, (Places.Count * LinkedBenchCluster.NamespaceCount) + 1)
         where PlaceOf(one) != PlaceOf(other)
         select (one, other);
 
-    private static int PlaceOf(int port) => port / LinkedBenchCluster.Seats % Places.Count;
+    private static int PlaceOf(int port) => port / LinkedBenchCluster.NamespaceCount % Places.Count;
 
     private static string[] AtRate(int seconds, params string[] more) =>
     [
@@ -117,11 +117,11 @@ internal static class LinkedScenario
         .. more.Length == 0 ? ["--no-load", "true"] : more,
     ];
 
-    // Writes in either place while both serve others, and how long after their acknowledgement the other place shows them.
-    private static async Task<Sample> Look(BenchEnvironment place, LinkedBenchCluster[] both, CancellationToken cancel)
+    // Measures, under load, the time from a write's acknowledgement until the other cluster returns it.
+    private static async Task<Sample> Look(BenchEnvironment env, LinkedBenchCluster[] both, CancellationToken cancel)
     {
         var took = new LatencyHistogram();
-        var others = Task.WhenAll(both.Select(side => side.Drive(AtRate(place.LongSeconds), cancel)));
+        var others = Task.WhenAll(both.Select(side => side.Drive(AtRate(env.LongSeconds), cancel)));
         for (var i = 0; !others.IsCompleted; i++)
         {
             var (path, node) = ($"/buckets/{Bucket}/keys/look{i}", i / both.Length % LinkedBenchCluster.Nodes);
@@ -132,7 +132,7 @@ internal static class LinkedScenario
             var began = Stopwatch.GetTimestamp();
             while (!await IsShown(there, there.Fleet.UrlOf(node) + path))
             {
-                if (Stopwatch.GetElapsedTime(began) > Detection) throw new BenchException($"{there.Name} has not shown a write after {Detection.TotalSeconds} seconds.");
+                if (Stopwatch.GetElapsedTime(began) > Detection) throw new BenchException($"{there.Name} has not returned a replicated write after {Detection.TotalSeconds} seconds.");
                 await Task.Delay(LookEvery, cancel);
             }
 
@@ -152,10 +152,10 @@ internal static class LinkedScenario
         }
     }
 
-    // Clients of a place whose nodes are killed all at once, and that know the other one's.
-    private static async Task<Sample> Lose(BenchEnvironment place, LinkedBenchCluster lost, LinkedBenchCluster other, CancellationToken cancel)
+    // Measures client failover to the other cluster when all local nodes are killed.
+    private static async Task<Sample> Lose(BenchEnvironment env, LinkedBenchCluster lost, LinkedBenchCluster other, CancellationToken cancel)
     {
-        var before = place.LongSeconds / 2;
+        var before = env.LongSeconds / 2;
         var report = await lost.Drive(AtRate(
             before + (int)Detection.TotalSeconds + before, "--no-load", "true", "--mix", "f", "--fallback", other.Fleet.Contacts,
             "--apart", $"{before - 1}:{before + Detection.TotalSeconds}"), cancel, Kill);

@@ -4,37 +4,37 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Throughput of Dynamo itself, by each way in.</summary>
+/// <summary>Measures Dynamo's throughput through each of its APIs.</summary>
 internal static class OurScenarios
 {
     private const int Nodes = 3;
 
-    public static IAsyncEnumerable<Sample> Memory(BenchEnvironment place, CancellationToken cancel) => OverClient(place, "memory", "memory", cancel);
+    public static IAsyncEnumerable<Sample> Memory(BenchEnvironment env, CancellationToken cancel) => OverClient(env, "memory", "memory", cancel);
 
-    public static IAsyncEnumerable<Sample> Durable(BenchEnvironment place, CancellationToken cancel) => OverClient(place, "durable", "sqlite", cancel);
+    public static IAsyncEnumerable<Sample> Durable(BenchEnvironment env, CancellationToken cancel) => OverClient(env, "durable", "sqlite", cancel);
 
-    public static async IAsyncEnumerable<Sample> Http(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Http(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "memory", cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, "memory", cancel);
         foreach (var inFlight in PeerScenarios.InFlight)
         {
-            yield return await ToolBench.Run(place, $"http {inFlight}", inFlight, ["--nodes", fleet.Urls], cancel);
+            yield return await ToolBench.Run(env, $"http {inFlight}", inFlight, ["--nodes", fleet.Urls], cancel);
             fleet.CheckAlive();
         }
     }
 
-    public static async IAsyncEnumerable<Sample> Embedded(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Embedded(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var inFlight in PeerScenarios.InFlight)
-            yield return await ToolBench.Run(place, $"embedded {inFlight}", inFlight, ["--target", "embedded"], cancel);
+            yield return await ToolBench.Run(env, $"embedded {inFlight}", inFlight, ["--target", "embedded"], cancel);
     }
 
-    public static async IAsyncEnumerable<Sample> Keys(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Keys(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "memory", cancel);
-        foreach (var keys in place.KeyCounts)
+        await using var fleet = await NodeFleet.Start(env, Nodes, "memory", cancel);
+        foreach (var keys in env.KeyCounts)
         {
-            yield return await Load.Measure(place, $"keys {keys}", fleet, Client(fleet), ["--in-flight", "256", "--keys", $"{keys}"], cancel);
+            yield return await Load.Measure(env, $"keys {keys}", fleet, Client(fleet), ["--in-flight", "256", "--keys", $"{keys}"], cancel);
         }
     }
 
@@ -42,13 +42,13 @@ internal static class OurScenarios
     public static string[] Client(NodeFleet fleet) => ["client-bench", "--contacts", fleet.Contacts, "--http", fleet.UrlOf(0)];
 
     private static async IAsyncEnumerable<Sample> OverClient(
-        BenchEnvironment place, string name, string engine, [EnumeratorCancellation] CancellationToken cancel)
+        BenchEnvironment env, string name, string engine, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, engine, cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, engine, cancel);
         foreach (var inFlight in PeerScenarios.InFlight)
         {
             yield return await Load.Measure(
-                place, $"{name} {inFlight}", fleet, Client(fleet),
+                env, $"{name} {inFlight}", fleet, Client(fleet),
                 ["--in-flight", $"{inFlight}", "--no-load", inFlight == PeerScenarios.InFlight[0] ? "false" : "true"], cancel);
         }
     }

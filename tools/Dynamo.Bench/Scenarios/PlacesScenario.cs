@@ -7,8 +7,8 @@ using Dynamo.Chaos.Beds;
 namespace Dynamo.Bench.Scenarios;
 
 /// <summary>
-/// Nodes in several places, as in section 4.6 of the paper: "each object is replicated across multiple data centers". Two nodes stand in each
-/// of three zones, and a packet from one zone to another takes 40 ms.
+/// Measures a multi-data-center cluster (section 4.6 of the paper): three zones of two nodes each, with a one-way
+/// latency of 40 ms between zones.
 /// </summary>
 internal static class PlacesScenario
 {
@@ -16,11 +16,11 @@ internal static class PlacesScenario
     private static readonly PacketConditions Far = new(0, TimeSpan.FromMilliseconds(40), TimeSpan.Zero);
     private static readonly PacketConditions Bad = new(0.01, TimeSpan.FromMilliseconds(30), TimeSpan.FromMilliseconds(20));
 
-    /// <summary>Requests that one replica answers, and those that two do, from each zone, over HTTP and with the client.</summary>
-    public static async IAsyncEnumerable<Sample> Latency(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Measures latency with quorums of 1 and 2 from each zone, over HTTP and the client library.</summary>
+    public static async IAsyncEnumerable<Sample> Latency(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var bed = Make();
-        await using var fleet = await Start(place, bed, cancel);
+        await using var fleet = await Start(env, bed, cancel);
         using var http = new HttpClient(bed.HttpHandler());
         foreach (var quorum in (int[])[1, 2])
         {
@@ -37,41 +37,41 @@ internal static class PlacesScenario
             {
                 var name = $"zone {zone + 1}, r={quorum} w={quorum}";
                 var report = await Load.Run(
-                    place, [.. OurScenarios.Client(fleet), "--host", bed.ClientHost],
+                    env, [.. OurScenarios.Client(fleet), "--host", bed.ClientHost],
                     ["--bucket", $"of{quorum}", "--keys", "1000", "--rate", $"{PerSecond}", "--warm-up", $"{WarmUp}"], cancel, bed: bed);
                 yield return Sample.Of($"{name}, client", report);
                 var load = new PacedHttp(http, urls, $"?r={quorum}&w={quorum}");
-                await load.Run(PerSecond, TimeSpan.FromSeconds(place.Seconds), cancel);
-                await load.Run(PerSecond, TimeSpan.FromSeconds(place.Seconds), cancel);
+                await load.Run(PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
+                await load.Run(PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
                 yield return load.Sample($"{name}, http");
                 fleet.CheckAlive();
             }
         }
     }
 
-    /// <summary>How often a node that answers is called unreachable while packets tremble and are lost.</summary>
-    public static async IAsyncEnumerable<Sample> Patience(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Counts the failure detector's false positives under jitter and packet loss.</summary>
+    public static async IAsyncEnumerable<Sample> FalseSuspicions(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         using var bed = Make();
-        await using var fleet = await Start(place, bed, cancel);
+        await using var fleet = await Start(env, bed, cancel);
         Join(bed, Bad, 0);
         using var http = new HttpClient(bed.HttpHandler());
-        var (before, load) = (Unreachable(place), new PacedHttp(http, UrlsOf(fleet, 0)));
-        await load.Run(PerSecond, TimeSpan.FromSeconds(place.LongSeconds * 10), cancel);
+        var (before, load) = (Unreachable(env), new PacedHttp(http, UrlsOf(fleet, 0)));
+        await load.Run(PerSecond, TimeSpan.FromSeconds(env.LongSeconds * 10), cancel);
         fleet.CheckAlive();
-        yield return load.Sample("places with losses").With(("called_unreachable", Unreachable(place) - before));
+        yield return load.Sample("places with losses").With(("called_unreachable", Unreachable(env) - before));
     }
 
-    /// <summary>Writers in a zone that is cut off for a while and in one that is not, and what is left of their writes.</summary>
-    public static async IAsyncEnumerable<Sample> Cut(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    /// <summary>Writes on both sides of a temporary zone partition and counts lost writes.</summary>
+    public static async IAsyncEnumerable<Sample> Cut(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         const int away = Zones - 1;
         using var bed = Make();
-        await using var fleet = await Start(place, bed, cancel);
+        await using var fleet = await Start(env, bed, cancel);
         using var outside = new HttpClient(bed.HttpHandler());
         using var inside = new HttpClient(bed.HttpHandler(away * (Nodes / Zones)));
         var (others, those) = (new PacedHttp(outside, UrlsOf(fleet, 0)), new PacedHttp(inside, UrlsOf(fleet, away)));
-        var length = TimeSpan.FromSeconds(place.LongSeconds);
+        var length = TimeSpan.FromSeconds(env.LongSeconds);
         await Task.WhenAll(others.Run(PerSecond, length / 4, cancel), those.Run(PerSecond, length / 4, cancel));
         var running = Task.WhenAll(others.Run(PerSecond, length, cancel), those.Run(PerSecond, length, cancel));
         await Task.Delay(length / 4, cancel);
@@ -86,7 +86,7 @@ internal static class PlacesScenario
         Join(bed, Far, 0);
         await running;
         await fleet.WhenConnected(Nodes, cancel);
-        await fleet.Until(async () => await fleet.Stats(cancel) is { InFlight: 0 }, "hints were left", cancel);
+        await fleet.Until(async () => await fleet.Stats(cancel) is { InFlight: 0 }, "hints are still pending", cancel);
         fleet.CheckAlive();
         yield return await Judge("others while a zone is cut off", others);
         yield return await Judge("the zone that is cut off", those);
@@ -98,13 +98,13 @@ internal static class PlacesScenario
     private static NamespaceTestbed Make() =>
         NamespaceTestbed.TryMake(LinksScenario.OwnPrefix, Nodes, 1, out var reason) ?? throw new BenchException(reason);
 
-    private static async Task<NodeFleet> Start(BenchEnvironment place, NamespaceTestbed bed, CancellationToken cancel)
+    private static async Task<NodeFleet> Start(BenchEnvironment env, NamespaceTestbed bed, CancellationToken cancel)
     {
         Join(bed, Far, 0);
-        return await NodeFleet.Start(place, Nodes, "sqlite", cancel, bed: bed, zoneOf: static node => $"zone {ZoneOf(node) + 1}");
+        return await NodeFleet.Start(env, Nodes, "sqlite", cancel, bed: bed, zoneOf: static node => $"zone {ZoneOf(node) + 1}");
     }
 
-    // The clients, which come after the nodes, stand in one of the zones.
+    // The clients' namespace follows the nodes' and is placed in one of the zones.
     private static void Join(NamespaceTestbed bed, PacketConditions line, int clients)
     {
         for (var from = 0; from <= Nodes; from++)
@@ -119,10 +119,10 @@ internal static class PlacesScenario
 
     private static string[] UrlsOf(NodeFleet fleet, int zone) => [.. NodesOf(zone).Select(fleet.UrlOf)];
 
-    private static int Unreachable(BenchEnvironment place) => Enumerable.Range(0, Nodes).Sum(node =>
+    private static int Unreachable(BenchEnvironment env) => Enumerable.Range(0, Nodes).Sum(node =>
     {
         using var log = new StreamReader(new FileStream(
-            Path.Combine(place.Logs, $"{Testbed.NameOf(node)}.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+            Path.Combine(env.Logs, $"{Testbed.NameOf(node)}.log"), FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
         return log.ReadToEnd().Split("event=node_unreachable").Length - 1;
     });
 }

@@ -5,33 +5,33 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>What the paper promises: latency at a rate that the cluster can bear, and what it costs to be there.</summary>
+/// <summary>Measures latency at the paper's request rate, with and without a node failure, and idle cost.</summary>
 internal static class RateScenarios
 {
-    /// <summary>The nodes.</summary>
+    /// <summary>The number of nodes.</summary>
     public const int Nodes = 5;
 
-    /// <summary>The requests per second of the paper's promise.</summary>
+    /// <summary>The request rate of the paper's example SLA.</summary>
     public const int PerSecond = 500;
 
-    // What nodes are started with: five pings half a second apart, and half a second until a silent replica is replaced.
+    // The default failure detection time: five pings 500 ms apart, plus the 500 ms replica timeout.
     private static readonly TimeSpan Detection = TimeSpan.FromSeconds(3);
 
-    public static async IAsyncEnumerable<Sample> Calm(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Calm(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, "sqlite", cancel);
         yield return await Load.Measure(
-            place, "latency", fleet, OurScenarios.Client(fleet), AtRate(place, PerSecond), cancel);
+            env, "latency", fleet, OurScenarios.Client(fleet), AtRate(env, PerSecond), cancel);
     }
 
-    public static async IAsyncEnumerable<Sample> Kill(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Kill(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
-        var half = TimeSpan.FromSeconds(place.LongSeconds / 2.0);
-        // A request that began just before the node died is among those that it leaves without an answer.
+        await using var fleet = await NodeFleet.Start(env, Nodes, "sqlite", cancel);
+        var half = TimeSpan.FromSeconds(env.LongSeconds / 2.0);
+        // The window starts a second early to include requests in flight when the node is killed.
         var apart = string.Create(CultureInfo.InvariantCulture, $"{(half - TimeSpan.FromSeconds(1)).TotalSeconds}:{(half + Detection).TotalSeconds}");
         var report = await Load.Run(
-            place, OurScenarios.Client(fleet), [.. AtRate(place, PerSecond), "--apart", apart], cancel,
+            env, OurScenarios.Client(fleet), [.. AtRate(env, PerSecond), "--apart", apart], cancel,
             async () =>
             {
                 await Task.Delay(half, cancel);
@@ -39,17 +39,17 @@ internal static class RateScenarios
             });
         fleet.CheckAlive();
         yield return Sample.Of("kill", report);
-        // Until the death is noticed requests may fail: that is told, and is no failure of the run.
+        // Failures before the crash is detected are reported but do not fail the run.
         var silent = Sample.Of("kill, until it is noticed", report.Apart!);
         var failed = report.Apart!.Errors.Values.Sum();
         yield return new Sample(silent.Name, [.. silent.Figures.Select(static f => (f.Key, f.Value)), ("errors", failed)]);
     }
 
-    public static async IAsyncEnumerable<Sample> Idle(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Idle(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        await using var fleet = await NodeFleet.Start(place, 3, "sqlite", cancel);
-        // A start is no idleness: code is still being compiled better, and for a minute and a half each pair of stores is compared.
-        await Task.Delay(TimeSpan.FromSeconds(place.LongSeconds * 2), cancel);
+        await using var fleet = await NodeFleet.Start(env, 3, "sqlite", cancel);
+        // Wait for tiered compilation and the initial anti-entropy exchanges (about 90 s) to finish.
+        await Task.Delay(TimeSpan.FromSeconds(env.LongSeconds * 2), cancel);
         var (before, length) = (fleet.Processor, TimeSpan.FromSeconds(20));
         var watch = System.Diagnostics.Stopwatch.StartNew();
         await Task.Delay(length, cancel);
@@ -57,14 +57,10 @@ internal static class RateScenarios
         yield return new Sample("idle", (Sample.Processors, Math.Round((fleet.Processor - before) / watch.Elapsed, 4)));
     }
 
-    /// <summary>The options of a load of so many requests a second.</summary>
-    /// <param name="place">Which says how long.</param>
-    /// <param name="perSecond">How many.</param>
-    /// <param name="times">By what the usual time of measuring is multiplied.</param>
-    /// <remarks>
-    /// When what counts begins, a start is over: what requests pass is compiled, what was compiled in haste is so again, and each pair of
-    /// stores was compared; in a quick run it is not.
-    /// </remarks>
-    public static string[] AtRate(BenchEnvironment place, int perSecond, int times = 1) =>
-        ["--rate", $"{perSecond}", "--warm-up", $"{place.LongSeconds * 3 / 2}", "--seconds", $"{place.LongSeconds * times}"];
+    /// <summary>
+    /// Returns the options of a fixed-rate load, measured for <paramref name="times"/> the usual duration. Except in a
+    /// quick run, the warm-up outlasts tiered compilation and the initial anti-entropy exchanges.
+    /// </summary>
+    public static string[] AtRate(BenchEnvironment env, int perSecond, int times = 1) =>
+        ["--rate", $"{perSecond}", "--warm-up", $"{env.LongSeconds * 3 / 2}", "--seconds", $"{env.LongSeconds * times}"];
 }

@@ -5,7 +5,7 @@ using Dynamo.Cli.Bench;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>One connection that speaks RESP: many requests under way on it, written together as answers come together.</summary>
+/// <summary>A pipelined connection that uses the Redis protocol (RESP).</summary>
 internal sealed class RedisConnection : IDisposable
 {
     private const int Keys = 10_000, ValueBytes = 100;
@@ -13,14 +13,14 @@ internal sealed class RedisConnection : IDisposable
     private readonly Random _random = new(1);
     private readonly byte[] _value = new byte[ValueBytes];
     private readonly MemoryStream _out = new();
-    private readonly Queue<(long Began, bool IsPut)> _underWay = [];
+    private readonly Queue<(long Began, bool IsPut)> _inFlight = [];
     private byte[] _in = new byte[64 << 10];
     private int _length;
 
     public RedisConnection(string host, int port)
     {
         _socket.Connect(host, port);
-        // Letters only, for a value is written between line ends.
+        // Use only letters, so that a value never contains a RESP line terminator.
         for (var i = 0; i < ValueBytes; i++) _value[i] = (byte)('a' + _random.Next(26));
     }
 
@@ -29,22 +29,22 @@ internal sealed class RedisConnection : IDisposable
     {
         for (var key = 0; key < Keys; key++)
         {
-            Ask(key, isPut: true);
-            if (_underWay.Count < 256 && key < Keys - 1) continue;
+            Enqueue(key, isPut: true);
+            if (_inFlight.Count < 256 && key < Keys - 1) continue;
             Send();
-            while (_underWay.Count > 0) Receive(static (_, _, _) => { });
+            while (_inFlight.Count > 0) Receive(static (_, _, _) => { });
         }
     }
 
-    /// <summary>Half gets, half sets, so many under way, for a time; how long they took, and how many were refused.</summary>
-    public (LatencyHistogram Gets, LatencyHistogram Puts, long Failed) Run(int underWay, TimeSpan time)
+    /// <summary>Runs half gets and half sets for the given time. Returns latencies and the error count.</summary>
+    public (LatencyHistogram Gets, LatencyHistogram Puts, long Failed) Run(int inFlight, TimeSpan time)
     {
         var (gets, puts, failed) = (new LatencyHistogram(), new LatencyHistogram(), 0L);
         var end = Stopwatch.GetTimestamp() + (long)(time.TotalSeconds * Stopwatch.Frequency);
         while (true)
         {
-            while (_underWay.Count < underWay && Stopwatch.GetTimestamp() < end) Ask(_random.Next(Keys), _random.Next(2) == 0);
-            if (_underWay.Count == 0) return (gets, puts, failed);
+            while (_inFlight.Count < inFlight && Stopwatch.GetTimestamp() < end) Enqueue(_random.Next(Keys), _random.Next(2) == 0);
+            if (_inFlight.Count == 0) return (gets, puts, failed);
             Send();
             Receive((began, isPut, hasFailed) =>
             {
@@ -60,7 +60,7 @@ internal sealed class RedisConnection : IDisposable
         _out.Dispose();
     }
 
-    private void Ask(int key, bool isPut)
+    private void Enqueue(int key, bool isPut)
     {
         var name = $"k{key}";
         _out.Write(Encoding.ASCII.GetBytes($"*{(isPut ? 3 : 2)}\r\n$3\r\n{(isPut ? "SET" : "GET")}\r\n${name.Length}\r\n{name}\r\n"));
@@ -71,7 +71,7 @@ internal sealed class RedisConnection : IDisposable
             _out.Write("\r\n"u8);
         }
 
-        _underWay.Enqueue((Stopwatch.GetTimestamp(), isPut));
+        _inFlight.Enqueue((Stopwatch.GetTimestamp(), isPut));
     }
 
     private void Send()
@@ -87,10 +87,10 @@ internal sealed class RedisConnection : IDisposable
         if (read == 0) throw new BenchException("redis-server has closed the connection.");
         _length += read;
         var at = 0;
-        while (RespAnswer.TryRead(_in.AsSpan(at, _length - at), out var length, out var isError))
+        while (RespReply.TryRead(_in.AsSpan(at, _length - at), out var length, out var isError))
         {
             at += length;
-            var (began, isPut) = _underWay.Dequeue();
+            var (began, isPut) = _inFlight.Dequeue();
             ended(began, isPut, isError);
         }
 
@@ -99,14 +99,10 @@ internal sealed class RedisConnection : IDisposable
     }
 }
 
-/// <summary>An answer in RESP, as far as gets and sets are answered: +OK, -ERR ..., $-1, or $length and that many bytes.</summary>
-internal static class RespAnswer
+/// <summary>Parses the RESP replies to GET and SET: +OK, -ERR, $-1 or a bulk string.</summary>
+internal static class RespReply
 {
-    /// <summary>Finds the first whole answer.</summary>
-    /// <param name="bytes">What has come.</param>
-    /// <param name="length">The answer's bytes.</param>
-    /// <param name="isError">Whether it says no.</param>
-    /// <returns>Whether there is a whole one.</returns>
+    /// <summary>Attempts to parse the first reply and its length in bytes. Returns false if it is incomplete.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out int length, out bool isError)
     {
         (length, isError) = (0, false);

@@ -12,34 +12,34 @@ internal static class RedisScenario
 {
     private const string Program = "redis-server";
 
-    /// <summary>Whether it is on the path.</summary>
+    /// <summary>Whether redis-server is on the PATH.</summary>
     public static bool IsInstalled => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         .Any(static folder => File.Exists(Path.Combine(folder, Program)));
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         var port = FreePorts.Next(1)[0];
         await using var server = ChildProcess.Start(
-            "redis", place, [Program, "--port", $"{port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", place.EmptyFolder()]);
+            "redis", env, [Program, "--port", $"{port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", env.EmptyFolder()]);
         await server.Line(static line => line.Contains("eady to accept connections", StringComparison.Ordinal), TimeSpan.FromMinutes(1), cancel);
-        foreach (var underWay in PeerScenarios.InFlight)
+        foreach (var inFlight in PeerScenarios.InFlight)
         {
-            yield return await Task.Run(() => Drive(port, underWay, place), cancel);
-            if (server.IsLost) throw server.Lost();
+            yield return await Task.Run(() => Drive(port, inFlight, env), cancel);
+            if (server.HasCrashed) throw server.Lost();
         }
     }
 
-    private static Sample Drive(int port, int underWay, BenchEnvironment place)
+    private static Sample Drive(int port, int inFlight, BenchEnvironment env)
     {
         using var redis = new RedisConnection("127.0.0.1", port);
         redis.Load();
-        redis.Run(underWay, TimeSpan.FromSeconds(place.WarmUp));
+        redis.Run(inFlight, TimeSpan.FromSeconds(env.WarmUp));
         var processor = Environment.CpuUsage.TotalTime;
         var watch = Stopwatch.StartNew();
-        var (gets, puts, failed) = redis.Run(underWay, TimeSpan.FromSeconds(place.Seconds));
+        var (gets, puts, failed) = redis.Run(inFlight, TimeSpan.FromSeconds(env.Seconds));
         var (took, used) = (watch.Elapsed, Environment.CpuUsage.TotalTime - processor);
         var sample = new Sample(
-            $"redis {underWay}", (Sample.OpsPerSecond, Math.Round((gets.Count + puts.Count) / took.TotalSeconds, 1)),
+            $"redis {inFlight}", (Sample.OpsPerSecond, Math.Round((gets.Count + puts.Count) / took.TotalSeconds, 1)),
             ("get_p50_ms", Ms(gets.Percentile(0.5))), ("get_p99_ms", Ms(gets.Percentile(0.99))), ("get_p999_ms", Ms(gets.Percentile(0.999))),
             ("put_p50_ms", Ms(puts.Percentile(0.5))), ("put_p99_ms", Ms(puts.Percentile(0.99))), ("put_p999_ms", Ms(puts.Percentile(0.999))),
             (Sample.ClientMicroseconds, Math.Round(used.TotalMicroseconds / Math.Max(1, gets.Count + puts.Count), 2)));

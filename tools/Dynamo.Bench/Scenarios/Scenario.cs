@@ -2,21 +2,21 @@ using Dynamo.Bench.Figures;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Something that is measured once in each round.</summary>
+/// <summary>A benchmark that runs once per round.</summary>
 /// <param name="Name">Its name on the command line.</param>
-/// <param name="IsDefault">Whether it is measured when the command line names none.</param>
-/// <param name="Description">What it is.</param>
-/// <param name="Round">Measures it: everything it needs is started and stopped in there.</param>
+/// <param name="IsDefault">Whether it runs when --only is not given.</param>
+/// <param name="Description">The help text.</param>
+/// <param name="Round">Runs one round, starting and stopping all the processes that it needs.</param>
 internal sealed record Scenario(
     string Name, bool IsDefault, string Description, Func<BenchEnvironment, CancellationToken, IAsyncEnumerable<Sample>> Round)
 {
-    /// <summary>A sentence about why it cannot be measured here, "" when it can; null when nothing could be missing.</summary>
-    public Func<string>? IsPossible { get; init; }
+    /// <summary>An optional check that returns the reason to skip the scenario, or null if it can run.</summary>
+    public Func<string?>? SkipReason { get; init; }
 
-    /// <summary>Whether a name on the command line means it: its own, or the part before a dash that it shares with others.</summary>
-    public bool IsCalled(string name) => Name == name || Name.StartsWith(name + "-", StringComparison.Ordinal);
+    /// <summary>Returns whether a name selects this scenario, exactly or as the prefix before a dash.</summary>
+    public bool Matches(string name) => Name == name || Name.StartsWith(name + "-", StringComparison.Ordinal);
 
-    /// <summary>All there are, in the order in which a round measures them.</summary>
+    /// <summary>All scenarios, in execution order.</summary>
     public static readonly IReadOnlyList<Scenario> All =
     [
         new("skeleton", true, "a bare quorum over Akka.Remote, batched: dictionaries, no versions, no storage", PeerScenarios.Skeleton),
@@ -28,12 +28,12 @@ internal sealed record Scenario(
         new("embedded", true, "three nodes in memory in the benchmark's own process", OurScenarios.Embedded),
         new("ddata", true, "Akka.DistributedData, majority reads and writes, at 1,000, 10,000 and 100,000 keys", PeerScenarios.DistributedData),
         new("keys", true, "three nodes in memory, over Dynamo.Client, at the same numbers of keys", OurScenarios.Keys),
-        new("storage", true, "the storage engine on SQLite alone: durable writes handed to it", StorageScenario.Round),
+        new("storage", true, "the storage engine on SQLite alone: durable writes", StorageScenario.Round),
         new("redis", true, "redis-server, where it is on the path: one process, in memory, half gets, half sets over one connection", RedisScenario.Round)
         {
-            IsPossible = static () => RedisScenario.IsInstalled ? "" : "redis-server is not on the path.",
+            SkipReason = static () => RedisScenario.IsInstalled ? null : "redis-server is not on the path.",
         },
-        new("disk", false, "the disk alone: pages written and flushed as often as 500 requests a second ask for it", DiskScenario.Round),
+        new("disk", false, "the disk alone: pages written and flushed at the rate that 500 requests a second need", DiskScenario.Round),
         new("engines-throughput", false, "three nodes on sqlite, then on akka-persistence, over Dynamo.Client", EnginesScenario.Throughput),
         new("engines-recovery", false, "restart of a killed node with 1,000,000 keys, and conversion between engines", EnginesScenario.Recovery),
         new("latency", false, "five nodes on SQLite, 500 requests a second", RateScenarios.Calm),
@@ -41,36 +41,36 @@ internal sealed record Scenario(
         new("idle", false, "CPU usage of three idle nodes", RateScenarios.Idle),
         new("background", false, "500 requests a second with and without a join, a repair and a replay of 100,000 hints", BackgroundScenario.Round),
         new("growth", false, "latency at 10,000 and 1,000,000 keys, memory of an idle key, messages for each operation at 3 and 9 nodes", GrowthScenario.Round),
-        new("sizes-values", false, "gets and puts of 100 bytes to 1 MiB on SQLite, beside what the disk alone writes and syncs", SizesScenario.Round),
+        new("sizes-values", false, "gets and puts of 100 bytes to 1 MiB on SQLite, compared with the raw disk", SizesScenario.Round),
         new("sizes-beside", false, "small keys beside 0, 400 and 4,000 values of 1 MiB, in turn", NeighboursScenario.Round),
         new("data-types", false, "a set of 10,000 elements and a map of 1,000 fields, beside Akka.DistributedData's; many sets; gets beside reads of 100,000 elements", DataTypesScenario.Round),
         new("lists", false, "500 requests a second while 1,000,000 keys are listed by one fast and thirty slow readers", ListsScenario.Round),
-        new("indexes-puts", false, "durable puts with two index fields, with their texts as metadata, and with neither", IndexesScenario.Puts),
+        new("indexes-puts", false, "durable puts with two index fields, with the same strings as metadata, and with neither", IndexesScenario.Puts),
         new("indexes-queries", false, "10 hits among 10,000, 100,000 and 1,000,000 keys, and a range of 100,000 with slow readers", IndexesScenario.Queries),
         new("settings", false, "500 requests a second while thousands of buckets get properties, one after the other", SettingsScenario.Round),
-        new("links", false, "five nodes on SQLite, a millisecond away from each other and from the client: who coordinates", LinksScenario.Round)
+        new("links", false, "five nodes on SQLite, 1 ms per hop: client-driven versus server-driven coordination", LinksScenario.Round)
         {
-            IsPossible = LinksScenario.WhyNot,
+            SkipReason = LinksScenario.SkipReason,
         },
         new("places-latency", false, "six nodes in three zones, 80 ms from each other: clients in each of them", PlacesScenario.Latency)
         {
-            IsPossible = LinksScenario.WhyNot,
+            SkipReason = LinksScenario.SkipReason,
         },
-        new("places-patience", false, "the same with 20 ms of jitter and 1 % of packets lost: false unreachability reports", PlacesScenario.Patience)
+        new("places-patience", false, "the same with 20 ms of jitter and 1 % of packets lost: false unreachability reports", PlacesScenario.FalseSuspicions)
         {
-            IsPossible = LinksScenario.WhyNot,
+            SkipReason = LinksScenario.SkipReason,
         },
-        new("places-cut", false, "the same while a zone is cut off and comes back: how long others wait, and what is lost", PlacesScenario.Cut)
+        new("places-cut", false, "the same during a temporary zone partition: latency and lost writes", PlacesScenario.Cut)
         {
-            IsPossible = LinksScenario.WhyNot,
+            SkipReason = LinksScenario.SkipReason,
         },
         new("linked", false, "two linked clusters of three, 80 ms from each other: what the link costs, and the loss and recovery of one cluster", LinkedScenario.Round)
         {
-            IsPossible = LinksScenario.WhyNot,
+            SkipReason = LinksScenario.SkipReason,
         },
     ];
 
-    /// <summary>What is held against what.</summary>
+    /// <summary>The comparisons in the report.</summary>
     public static readonly IReadOnlyList<Comparison> Comparisons =
     [
         new("memory 64", "skeleton 64", Sample.OpsPerSecond, Goal.AtLeast(0.6)),
@@ -93,14 +93,14 @@ internal sealed record Scenario(
         new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.SetRead),
         new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.MapSet),
         new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.MapRead),
-        new("join", "calm before join", Sample.AllP999, Goal.RaisedLittle),
-        new("repair", "calm before repair", Sample.AllP999, Goal.RaisedLittle),
-        new("hints", "calm before hints", Sample.AllP999, Goal.RaisedLittle),
+        new("join", "calm before join", Sample.AllP999, Goal.SmallIncrease),
+        new("repair", "calm before repair", Sample.AllP999, Goal.SmallIncrease),
+        new("hints", "calm before hints", Sample.AllP999, Goal.SmallIncrease),
         new("lists", "calm before lists", Sample.AllP99),
         new("settings", "calm before settings", Sample.GetP99, Goal.AtMost(2)),
         new(GrowthScenario.OfKeys(1_000_000), GrowthScenario.OfKeys(10_000), Sample.AllP50, Goal.AtMost(1.3)),
         new(GrowthScenario.OfKeys(1_000_000), GrowthScenario.OfKeys(10_000), Sample.AllP99, Goal.AtMost(1.3)),
-        // Of a quick run: a tenth of the way, which proves nothing.
+        // Quick runs use only ten times the keys, so this comparison has no goal.
         new(GrowthScenario.OfKeys(100_000), GrowthScenario.OfKeys(10_000), Sample.AllP50),
         new(GrowthScenario.OfKeys(100_000), GrowthScenario.OfKeys(10_000), Sample.AllP99),
         new(IndexesScenario.PutsWith(IndexesScenario.Index), IndexesScenario.PutsWith(IndexesScenario.Nothing), Sample.OpsPerSecond),
@@ -111,18 +111,18 @@ internal sealed record Scenario(
         new(IndexesScenario.Among(100_000), IndexesScenario.Among(10_000), IndexesScenario.FindP50),
         new(NeighboursScenario.Beside(400), NeighboursScenario.Beside(0), Sample.OpsPerSecond, Goal.AtLeast(0.9)),
         new(NeighboursScenario.Beside(4_000), NeighboursScenario.Beside(0), Sample.OpsPerSecond, Goal.AtLeast(0.9)),
-        // No more messages, but for a request that a client sends again and a read repair now and then: nine processes share the processors.
+        // The 2% allows for occasional retries and read repairs when nine processes share the CPUs.
         new(GrowthScenario.OfNodes(9, true), GrowthScenario.OfNodes(3, true), GrowthScenario.MessagesPerOperation, Goal.AtMost(1.02)),
-        // A node that does not own a key asks three others instead of two, or hands the put to an owner.
+        // A non-owner queries three remote replicas instead of two, or forwards the put to an owner.
         new(GrowthScenario.OfNodes(9, false), GrowthScenario.OfNodes(3, false), GrowthScenario.MessagesPerOperation, Goal.AtMostMore(2)),
-        .. from place in LinkedScenario.Places
+        .. from region in LinkedScenario.Places
            from figure in (string[])[Sample.GetP50, Sample.GetP99, Sample.PutP50, Sample.PutP99]
-           select new Comparison(LinkedScenario.Requests(place, true), LinkedScenario.Requests(place, false), figure, Goal.AtMost(1.2)),
-        .. from place in LinkedScenario.Places
-           select new Comparison(LinkedScenario.Requests(place, true), LinkedScenario.Requests(place, false), Sample.OpsPerSecond),
+           select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), figure, Goal.AtMost(1.2)),
+        .. from region in LinkedScenario.Places
+           select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), Sample.OpsPerSecond),
     ];
 
-    /// <summary>What figures are to stay below.</summary>
+    /// <summary>The upper bounds in the report.</summary>
     public static readonly IReadOnlyList<Limit> Limits =
     [
         new("latency", Sample.AllP999, 10),

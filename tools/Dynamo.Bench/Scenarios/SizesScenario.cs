@@ -7,15 +7,15 @@ using Dynamo.Cli.Bench;
 namespace Dynamo.Bench.Scenarios;
 
 /// <summary>
-/// Values from 100 bytes to 1 MiB, put and got apart, and those of 100 bytes half and half, three nodes on SQLite; and
-/// the disk alone, given what those puts give it.
+/// Measures puts and gets of values from 100 bytes to 1 MiB, and a 100-byte mix, on three SQLite nodes. The baseline is
+/// the raw disk under the same write load.
 /// </summary>
 internal static class SizesScenario
 {
     /// <summary>The name of a figure.</summary>
     public const string MebibytesPerSecond = "mib_per_second";
 
-    /// <summary>Requests under way.</summary>
+    /// <summary>The number of requests in flight.</summary>
     public const int InFlight = 16;
 
     private const int Nodes = 3, MostKeys = 10_000, BytesOfKeys = 64 << 20;
@@ -24,19 +24,19 @@ internal static class SizesScenario
     private static readonly (string Name, int Bytes)[] Sizes =
         [("100 B", 100), ("1 KB", 1_000), ("10 KB", 10_000), ("100 KB", 100_000), ("1 MiB", 1 << 20)];
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         foreach (var (name, bytes) in Sizes)
         {
-            var disk = await Disk(place, bytes, cancel);
+            var disk = await Disk(env, bytes, cancel);
             yield return WithBytes(disk with { Name = $"disk {name}" }, bytes);
         }
 
-        await using var fleet = await NodeFleet.Start(place, Nodes, "sqlite", cancel);
+        await using var fleet = await NodeFleet.Start(env, Nodes, "sqlite", cancel);
         var client = OurScenarios.Client(fleet);
-        await Load.Run(place, client, ["--in-flight", $"{InFlight}", "--seconds", "1"], cancel);
+        await Load.Run(env, client, ["--in-flight", $"{InFlight}", "--seconds", "1"], cancel);
         yield return await Load.Measure(
-            place, "mixed 100 B", fleet, client, ["--in-flight", $"{InFlight}", "--warm-up", "2"], cancel);
+            env, "mixed 100 B", fleet, client, ["--in-flight", $"{InFlight}", "--warm-up", "2"], cancel);
         foreach (var (name, bytes) in Sizes)
         {
             string[] usual =
@@ -44,12 +44,12 @@ internal static class SizesScenario
                 "--bucket", $"b{bytes}", "--value-bytes", $"{bytes}", "--in-flight", $"{InFlight}", "--warm-up", "2",
                 "--keys", $"{Math.Min(MostKeys, BytesOfKeys / bytes)}",
             ];
-            // The puts write each key once before they count, so the gets find all.
+            // The put load preloads every key, so all gets find a value.
             foreach (var mix in (string[])["put", "get"])
             {
                 var written = mix == "get" ? "true" : "false";
                 var sample = await Load.Measure(
-                    place, $"{mix} {name}", fleet, client, [.. usual, "--mix", mix, "--no-load", written], cancel);
+                    env, $"{mix} {name}", fleet, client, [.. usual, "--mix", mix, "--no-load", written], cancel);
                 yield return WithBytes(sample, bytes);
             }
         }
@@ -58,17 +58,17 @@ internal static class SizesScenario
     private static Sample WithBytes(Sample sample, int bytes) => sample.With(
         (MebibytesPerSecond, Math.Round(sample.Figures[Sample.OpsPerSecond] * bytes / (1 << 20), 2)));
 
-    // As many files as there are nodes. Each is given the values of all puts under way at once, and then synced: no
-    // store that keeps each put, and three copies of it, does more.
-    private static async Task<Sample> Disk(BenchEnvironment place, int bytes, CancellationToken cancel)
+    // Writes one file per node, syncing after each batch of concurrent puts. This is an upper bound on the throughput
+    // of any durable store with three replicas.
+    private static async Task<Sample> Disk(BenchEnvironment env, int bytes, CancellationToken cancel)
     {
-        var folder = place.EmptyFolder();
+        var folder = env.EmptyFolder();
         var took = new LatencyHistogram();
-        var length = TimeSpan.FromSeconds(Math.Max(1, place.Seconds / 2));
+        var length = TimeSpan.FromSeconds(Math.Max(1, env.Seconds / 2));
         await Task.WhenAll(Enumerable.Range(0, Nodes).Select(i => Task.Factory.StartNew(
             () => Write(Path.Combine(folder, $"{i}"), bytes * InFlight, length, took, cancel),
             cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
-        place.EmptyFolder();
+        env.EmptyFolder();
         return new Sample(
             "disk", (Sample.OpsPerSecond, Math.Round(took.Count * InFlight / (Nodes * length.TotalSeconds), 1)),
             ("put_p50_ms", took.Percentile(0.5).TotalMilliseconds),

@@ -8,32 +8,32 @@ using Record = Dynamo.Core.Record;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>The storage engine by itself: durable writes of records with values of 100 bytes, so many under way at a time.</summary>
+/// <summary>Measures durable writes of 100-byte values on the storage engine alone, by concurrency.</summary>
 internal static class StorageScenario
 {
     private const int Keys = 10_000, ValueBytes = 100;
 
-    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment place, [EnumeratorCancellation] CancellationToken cancel)
+    public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        foreach (var underWay in PeerScenarios.InFlight)
+        foreach (var inFlight in PeerScenarios.InFlight)
         {
-            using var engine = SqliteEngine.Open(new SqliteOptions { Folder = place.EmptyFolder() });
-            yield return await Task.Run(() => Drive(engine, underWay, place, cancel), cancel);
+            using var engine = SqliteEngine.Open(new SqliteOptions { Folder = env.EmptyFolder() });
+            yield return await Task.Run(() => Drive(engine, inFlight, env, cancel), cancel);
         }
 
-        place.EmptyFolder();
+        env.EmptyFolder();
     }
 
-    private static Sample Drive(SqliteEngine engine, int underWay, BenchEnvironment place, CancellationToken cancel)
+    private static Sample Drive(SqliteEngine engine, int inFlight, BenchEnvironment env, CancellationToken cancel)
     {
         var keys = Enumerable.Range(0, Keys).Select(static i => Key.Of("bench", $"k{i}")).ToArray();
         var writer = new ReplicaId(new NodeId("node1"), 1);
         var value = new Value { Body = new byte[ValueBytes] };
         var took = new LatencyHistogram();
         var failed = 0L;
-        using var places = new SemaphoreSlim(underWay);
-        var from = Stopwatch.GetTimestamp() + (place.WarmUp * Stopwatch.Frequency);
-        var end = from + (place.Seconds * Stopwatch.Frequency);
+        using var places = new SemaphoreSlim(inFlight);
+        var from = Stopwatch.GetTimestamp() + (env.WarmUp * Stopwatch.Frequency);
+        var end = from + (env.Seconds * Stopwatch.Frequency);
         for (var i = 1UL; Stopwatch.GetTimestamp() < end; i++)
         {
             places.Wait(cancel);
@@ -49,9 +49,9 @@ internal static class StorageScenario
             });
         }
 
-        for (var i = 0; i < underWay; i++) places.Wait(cancel);
+        for (var i = 0; i < inFlight; i++) places.Wait(cancel);
         var sample = new Sample(
-            $"storage {underWay}", (Sample.OpsPerSecond, took.Count / (double)place.Seconds), ("put_p50_ms", took.Percentile(0.5).TotalMilliseconds),
+            $"storage {inFlight}", (Sample.OpsPerSecond, took.Count / (double)env.Seconds), ("put_p50_ms", took.Percentile(0.5).TotalMilliseconds),
             ("put_p99_ms", took.Percentile(0.99).TotalMilliseconds), ("put_p999_ms", took.Percentile(0.999).TotalMilliseconds));
         return failed == 0 ? sample : sample with { Errors = new SortedDictionary<string, long> { ["not stored"] = failed } };
     }

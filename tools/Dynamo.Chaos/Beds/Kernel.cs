@@ -4,12 +4,12 @@ using System.Text;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>The few calls of Linux for which .NET has no words; signals are those of every Unix.</summary>
+/// <summary>Linux system calls that .NET does not expose. The signal functions work on any Unix.</summary>
 internal static class Kernel
 {
     public const int SigTerm = 15, SigKill = 9;
 
-    // Numbered differently by the two families of Unix.
+    // Linux and the BSDs (including macOS) number these signals differently.
     public static readonly int SigStop = OperatingSystem.IsLinux() ? 19 : 17, SigCont = OperatingSystem.IsLinux() ? 18 : 19;
 
     private const int FirstInFirstOut = 1;
@@ -18,13 +18,13 @@ internal static class Kernel
     private const short Tun = 0x0001, NoPacketHeader = 0x1000;
     private const short PollIn = 1;
 
-    /// <summary>Sends a signal; a process that has ended in between does not matter.</summary>
+    /// <summary>Sends a signal, ignoring a process that has already exited.</summary>
     public static void Signal(int process, int signal) => _ = kill(process, signal);
 
     /// <summary>Moves the calling thread into a network namespace that <c>ip netns</c> made.</summary>
     public static void EnterNamespace(string name)
     {
-        var file = open(Text($"/var/run/netns/{name}"), ReadOnly | CloseOnExec);
+        var file = open(CString($"/var/run/netns/{name}"), ReadOnly | CloseOnExec);
         Check(file, $"The namespace {name} cannot be opened");
         var result = setns(file, NetworkNamespace);
         var error = Marshal.GetLastPInvokeError();
@@ -32,17 +32,17 @@ internal static class Kernel
         if (result < 0) throw new ChaosException($"The namespace {name} cannot be entered: {new Win32Exception(error).Message}.");
     }
 
-    /// <summary>Lets the calling thread run before all usual ones, where that is allowed.</summary>
-    public static void RunFirst()
+    /// <summary>Gives the calling thread real-time (SCHED_FIFO) priority, if permitted.</summary>
+    public static void SetRealTimePriority()
     {
         var priority = 1;
         _ = sched_setscheduler(0, FirstInFirstOut, ref priority);
     }
 
-    /// <summary>Makes a network device whose packets this process carries, in the namespace of the calling thread.</summary>
+    /// <summary>Creates a TUN device in the calling thread's namespace and returns its file descriptor.</summary>
     public static int OpenTun(string device)
     {
-        var file = open(Text("/dev/net/tun"), ReadWrite | CloseOnExec);
+        var file = open(CString("/dev/net/tun"), ReadWrite | CloseOnExec);
         Check(file, "/dev/net/tun cannot be opened");
         // struct ifreq: 16 bytes of name, then the flags, 40 bytes in all.
         var request = new byte[40];
@@ -52,20 +52,18 @@ internal static class Kernel
         return file;
     }
 
-    /// <summary>Waits for a packet and reads it; 0 when there was none in that time or the device has gone.</summary>
-    /// <param name="file">The device.</param>
-    /// <param name="into">Receives the packet.</param>
-    /// <param name="wait">How long; nothing and less mean not at all. The kernel may be a twentieth of a millisecond late.</param>
+    /// <summary>
+    /// Reads a packet, waiting up to <paramref name="wait"/>. Returns its length, or 0 on timeout or error.
+    /// </summary>
     public static int ReadPacket(int file, byte[] into, TimeSpan wait)
     {
-        var ask = new Poll { File = file, Events = PollIn };
+        var request = new Poll { File = file, Events = PollIn };
         var time = Time.Of(wait);
-        return ppoll(ref ask, 1, ref time, 0) <= 0 ? 0 : Math.Max(0, (int)read(file, into, (nuint)into.Length));
+        return ppoll(ref request, 1, ref time, 0) <= 0 ? 0 : Math.Max(0, (int)read(file, into, (nuint)into.Length));
     }
 
-    /// <summary>Lets time pass, where what .NET has for it, which counts whole milliseconds, is too coarse. Linux only.</summary>
-    /// <param name="time">How long, with the kernel's usual twentieth of a millisecond to spare; nothing and less mean not at all.</param>
-    public static void Pass(TimeSpan time)
+    /// <summary>Sleeps with about 50 µs precision, unlike <c>Thread.Sleep</c>. Linux only.</summary>
+    public static void Sleep(TimeSpan time)
     {
         var nothing = default(Poll);
         var wait = Time.Of(time);
@@ -77,7 +75,7 @@ internal static class Kernel
 
     public static void Close(int file) => _ = close(file);
 
-    private static byte[] Text(string text) => Encoding.UTF8.GetBytes(text + '\0');
+    private static byte[] CString(string text) => Encoding.UTF8.GetBytes(text + '\0');
 
     private static void Check(int result, string what)
     {
@@ -104,7 +102,7 @@ internal static class Kernel
         }
     }
 
-#pragma warning disable SYSLIB1054, IDE1006, CA5392 // The names are the kernel's; generated marshalling would ask for unsafe code.
+#pragma warning disable SYSLIB1054, IDE1006, CA5392 // libc names; LibraryImport would require unsafe code.
     [DllImport("libc", SetLastError = true)]
     private static extern int open(byte[] path, int flags);
 
@@ -118,7 +116,7 @@ internal static class Kernel
     private static extern int ioctl(int file, nuint request, byte[] argument);
 
     [DllImport("libc")]
-    private static extern int ppoll(ref Poll asks, nuint count, ref Time wait, nint signals);
+    private static extern int ppoll(ref Poll requests, nuint count, ref Time wait, nint signals);
 
     [DllImport("libc")]
     private static extern int sched_setscheduler(int thread, int policy, ref int priority);

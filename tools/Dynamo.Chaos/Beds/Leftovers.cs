@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>What a run that was itself killed has left: processes, file systems and namespaces.</summary>
+/// <summary>Cleans up the processes, mounts and network namespaces of a run that was killed.</summary>
 internal static class Leftovers
 {
     private const string Namespaces = "/var/run/netns";
 
-    /// <summary>Removes everything that belongs to earlier runs, of which none is under way.</summary>
-    /// <param name="root">The folder below which the nodes of all runs keep their data; nobody else uses it.</param>
-    /// <param name="prefix">What the names of their namespaces begin with.</param>
+    /// <summary>Removes the resources of earlier runs. No other run may be in progress.</summary>
+    /// <param name="root">The data directory, used only by chaos runs.</param>
+    /// <param name="prefix">The prefix of the runs' namespace names.</param>
     public static void Remove(string root, string prefix)
     {
         if (!OperatingSystem.IsLinux()) return;
@@ -19,7 +19,7 @@ internal static class Leftovers
     }
 
     /// <summary>Removes namespaces with the processes in them.</summary>
-    /// <param name="isLeft">Whether one of this name was left by an earlier run.</param>
+    /// <param name="isLeft">Selects the namespaces to remove by name.</param>
     public static void RemoveNamespaces(Predicate<string> isLeft)
     {
         if (!OperatingSystem.IsLinux() || !Directory.Exists(Namespaces)) return;
@@ -32,7 +32,7 @@ internal static class Leftovers
         }
     }
 
-    // A program of ours names a folder below the root on its command line; nobody else does.
+    // Only processes started by a run have a directory under the root on their command line.
     private static IEnumerable<int> ProcessesOver(string root)
     {
         foreach (var folder in Directory.GetDirectories("/proc"))

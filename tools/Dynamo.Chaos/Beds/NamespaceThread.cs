@@ -3,11 +3,11 @@ using System.Net.Sockets;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>Does something inside a network namespace, on a thread that lives only for it.</summary>
-/// <remarks>A socket belongs for life to the namespace it was made in, so whoever holds it may be anywhere.</remarks>
+/// <summary>Runs code inside a network namespace on a temporary thread.</summary>
+/// <remarks>A socket stays in the namespace in which it was created, so any thread can use it afterwards.</remarks>
 internal static class NamespaceThread
 {
-    /// <summary>Runs a function there.</summary>
+    /// <summary>Runs a function in the named namespace.</summary>
     public static T Run<T>(string name, Func<T> function)
     {
         T result = default!;
@@ -19,7 +19,7 @@ internal static class NamespaceThread
                 Kernel.EnterNamespace(name);
                 result = function();
             }
-#pragma warning disable CA1031 // Whatever it is belongs to who asked.
+#pragma warning disable CA1031 // Reported to the calling thread below.
             catch (Exception caught)
             {
                 fault = caught;

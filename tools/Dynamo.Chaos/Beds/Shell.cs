@@ -2,24 +2,23 @@ using System.Diagnostics;
 
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>Runs the system's own tools.</summary>
+/// <summary>Runs system commands such as <c>ip</c> and <c>mount</c>.</summary>
 internal static class Shell
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Runs a tool; throws with what it said when it fails.</summary>
+    /// <summary>Runs a command and throws <see cref="ChaosException"/> with its output if it fails.</summary>
     public static void Run(string tool, params string[] arguments)
     {
         if (Try(tool, arguments) is { } error) throw new ChaosException($"{tool} {string.Join(' ', arguments)} failed: {error}");
     }
 
-    /// <summary>Runs a tool; null when it succeeded, else what it said.</summary>
+    /// <summary>Runs a command. Returns null on success, otherwise its error output.</summary>
     public static string? Try(string tool, params string[] arguments) => Try(out _, tool, arguments);
 
-    /// <summary>Runs a tool; null when it succeeded, else what it said.</summary>
-    /// <param name="output">What it wrote to standard output.</param>
-    /// <param name="tool">The tool.</param>
-    /// <param name="arguments">What it is told.</param>
+    /// <summary>
+    /// Runs a command and captures standard output. Returns null on success, otherwise its error output.
+    /// </summary>
     public static string? Try(out string output, string tool, params string[] arguments)
     {
         output = "";
@@ -29,15 +28,15 @@ internal static class Shell
             {
                 RedirectStandardOutput = true, RedirectStandardError = true,
             })!;
-            var said = process.StandardOutput.ReadToEndAsync();
+            var standardOutput = process.StandardOutput.ReadToEndAsync();
             var error = process.StandardError.ReadToEnd();
-            if (!process.WaitForExit(Patience))
+            if (!process.WaitForExit(CommandTimeout))
             {
                 process.Kill();
-                return "it does not end.";
+                return "timed out.";
             }
 
-            output = said.Result;
+            output = standardOutput.Result;
             return process.ExitCode == 0 ? null : $"{error}{output}".Trim();
         }
         catch (Exception fault) when (fault is System.ComponentModel.Win32Exception or FileNotFoundException)

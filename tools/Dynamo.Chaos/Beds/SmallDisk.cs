@@ -1,12 +1,12 @@
 namespace Dynamo.Chaos.Beds;
 
-/// <summary>A node's folder, on a small file system in memory where that is allowed, so that it can be filled.</summary>
+/// <summary>A node's data directory, on a small tmpfs where permitted so that it can be filled.</summary>
 internal sealed class SmallDisk : IDisposable
 {
     private const int Chunk = 64 * 1024;
     private readonly bool _mounted;
 
-    /// <summary>Makes the folder, and mounts a file system there when that is possible.</summary>
+    /// <summary>Creates the directory and attempts to mount a tmpfs on it.</summary>
     public SmallDisk(string folder, int megabytes)
     {
         Folder = Directory.CreateDirectory(folder).FullName;
@@ -14,7 +14,6 @@ internal sealed class SmallDisk : IDisposable
             && Shell.Try("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "dynchaos", Folder) is null;
     }
 
-    /// <summary>The folder.</summary>
     public string Folder { get; }
 
     /// <summary>Whether it can be filled without filling the machine's disk.</summary>
@@ -22,7 +21,7 @@ internal sealed class SmallDisk : IDisposable
 
     private string Ballast => Path.Combine(Folder, "ballast");
 
-    /// <summary>Takes all the space that is left; call again for what has been freed since.</summary>
+    /// <summary>Uses up all free space. Call it again to use up space that was freed since.</summary>
     public void Fill()
     {
         if (!_mounted) throw new InvalidOperationException("Only a small disk may be filled.");
@@ -37,14 +36,14 @@ internal sealed class SmallDisk : IDisposable
         }
     }
 
-    /// <summary>Takes everything away, as a new disk does; nobody may use it meanwhile.</summary>
+    /// <summary>Deletes all contents to simulate a replaced disk. The node must be stopped.</summary>
     public void Wipe()
     {
         foreach (var folder in Directory.GetDirectories(Folder)) Directory.Delete(folder, recursive: true);
         foreach (var file in Directory.GetFiles(Folder)) File.Delete(file);
     }
 
-    /// <summary>Gives the space back.</summary>
+    /// <summary>Releases the space used by <see cref="Fill"/>.</summary>
     public void Free() => File.Delete(Ballast);
 
     public void Dispose()

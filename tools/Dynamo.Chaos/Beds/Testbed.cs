@@ -6,25 +6,25 @@ namespace Dynamo.Chaos.Beds;
 /// <summary>The network environment of a run: node addresses, fault injection and process placement.</summary>
 internal abstract class Testbed : IDisposable
 {
-    /// <summary>What it is, in a few words.</summary>
+    /// <summary>A phrase for reports that describes where the nodes run.</summary>
     public abstract string Description { get; }
 
-    /// <summary>The network that can be broken; null where it cannot.</summary>
+    /// <summary>The switch that injects network faults, or null if they are unsupported.</summary>
     public virtual PacketSwitch? Switch => null;
 
     /// <summary>The address of a node.</summary>
     public abstract string Host(int node);
 
-    /// <summary>The port of a node's HTTP.</summary>
+    /// <summary>Returns a node's HTTP port.</summary>
     public abstract int HttpPort(int node);
 
-    /// <summary>The port that the other nodes talk to.</summary>
+    /// <summary>Returns a node's Akka.Remote port.</summary>
     public abstract int RemotePort(int node);
 
-    /// <summary>A connection to the nodes, as clients have it.</summary>
+    /// <summary>Creates an HTTP handler that connects from the clients' network.</summary>
     public virtual SocketsHttpHandler HttpHandler() => new();
 
-    /// <summary>The command that starts a program at a node's place, or at the clients' for null.</summary>
+    /// <summary>Wraps a command so that it runs in a node's network, or in the clients' if the node is null.</summary>
     public abstract string[] Command(int? node, params string[] command);
 
     /// <summary>A node's URL.</summary>
@@ -38,7 +38,7 @@ internal abstract class Testbed : IDisposable
     }
 }
 
-/// <summary>All on 127.0.0.1: without the rights for namespaces the network cannot be broken.</summary>
+/// <summary>Runs all nodes on 127.0.0.1. It needs no privileges but cannot inject network faults.</summary>
 internal sealed class LoopbackTestbed(int nodes) : Testbed
 {
     private readonly int[] _ports = FreePorts.Next(2 * nodes);
@@ -72,17 +72,17 @@ internal sealed class NamespaceTestbed : Testbed
     /// <summary>The address of the clients.</summary>
     public string ClientHost => $"{Network}.{_names.Length}";
 
-    /// <summary>Makes the namespaces; null with a sentence where that is not allowed or not possible.</summary>
-    /// <param name="prefix">What their names begin with; whoever else uses the machine has another.</param>
-    /// <param name="nodes">How many nodes there may be.</param>
-    /// <param name="seed">What losses of packets are drawn from.</param>
-    /// <param name="reason">The sentence; "" when all went well.</param>
-    public static NamespaceTestbed? TryMake(string prefix, int nodes, ulong seed, out string reason)
+    /// <summary>Creates the namespaces, or returns null if they are unsupported or not permitted.</summary>
+    /// <param name="prefix">The prefix of the namespace names, unique among concurrent users of the machine.</param>
+    /// <param name="nodes">The maximum number of nodes.</param>
+    /// <param name="seed">The seed for packet loss and jitter.</param>
+    /// <param name="reason">The error message, or null on success.</param>
+    public static NamespaceTestbed? TryMake(string prefix, int nodes, ulong seed, out string? reason)
     {
-        reason = "";
+        reason = null;
         string[] names = [.. Enumerable.Range(1, nodes).Select(i => $"{prefix}{i}"), $"{prefix}c"];
-        if (!OperatingSystem.IsLinux()) return Refuse("Only Linux has them.", out reason);
-        if (!File.Exists("/dev/net/tun")) return Refuse("/dev/net/tun is missing.", out reason);
+        if (!OperatingSystem.IsLinux()) return Fail("Network namespaces require Linux.", out reason);
+        if (!File.Exists("/dev/net/tun")) return Fail("/dev/net/tun is missing.", out reason);
         var files = new List<int>();
         try
         {
@@ -102,7 +102,7 @@ internal sealed class NamespaceTestbed : Testbed
         {
             foreach (var file in files) Kernel.Close(file);
             foreach (var name in names) Shell.Try("ip", "netns", "del", name);
-            return Refuse(fault.Message, out reason);
+            return Fail(fault.Message, out reason);
         }
     }
 
@@ -114,10 +114,10 @@ internal sealed class NamespaceTestbed : Testbed
 
     public override SocketsHttpHandler HttpHandler() => NamespaceThread.HttpHandler(Clients);
 
-    /// <summary>A connection to the nodes, as a program has it that runs beside one of them.</summary>
+    /// <summary>Creates an HTTP handler that connects from a node's namespace.</summary>
     public SocketsHttpHandler HttpHandler(int node) => NamespaceThread.HttpHandler(_names[node]);
 
-    /// <summary>A socket at the clients' place, not connected yet.</summary>
+    /// <summary>Creates an unconnected socket in the clients' namespace.</summary>
     public Socket ClientSocket() => NamespaceThread.TcpSocket(Clients);
 
     public override string[] Command(int? node, params string[] command) =>
@@ -130,9 +130,9 @@ internal sealed class NamespaceTestbed : Testbed
         base.Dispose();
     }
 
-    private static NamespaceTestbed? Refuse(string sentence, out string reason)
+    private static NamespaceTestbed? Fail(string message, out string reason)
     {
-        reason = sentence;
+        reason = message;
         return null;
     }
 }

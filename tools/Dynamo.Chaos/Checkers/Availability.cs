@@ -2,27 +2,27 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>What clients felt of one fault.</summary>
+/// <summary>The effect of one fault on clients.</summary>
 /// <param name="Window">The fault.</param>
-/// <param name="Operations">Operations under way while it lasted that could have been served.</param>
-/// <param name="Silenced">Operations that nobody could have served.</param>
+/// <param name="Operations">Operations in flight during the fault that could have been served.</param>
+/// <param name="Silenced">Operations sent to nodes that the fault made unavailable.</param>
 /// <param name="Failed">Those of <paramref name="Operations"/> that failed.</param>
-/// <param name="Unexcused">Those of <paramref name="Failed"/> that the failure detector's time does not excuse.</param>
+/// <param name="Unexcused">Failures that the failure detection time does not explain.</param>
 /// <param name="Unavailable">From the fault's beginning to the beginning of the last operation that failed before it healed.</param>
 internal sealed record FaultFigures(
     FaultWindow Window, int Operations, int Silenced, int Failed, IReadOnlyList<HistoryLine> Unexcused, TimeSpan Unavailable);
 
 /// <summary>Decides from a history which operations failed though they could have been served.</summary>
 /// <remarks>
-/// An operation can be served when the node that was asked reaches a quorum. It may fail all the same as long as nobody can know
-/// what has happened: within the failure detector's time of a fault's beginning, and while it heals.
+/// An operation can be served if the node that receives it can reach a quorum. Failures are tolerated during the
+/// failure detection time at the start of a fault, and while the fault heals.
 /// </remarks>
 internal static class Availability
 {
-    /// <summary>What clients felt of each fault, and what failed while there was none.</summary>
+    /// <summary>Returns the effect of each fault, and the operations that failed while no fault was active.</summary>
     /// <param name="history">Every operation.</param>
     /// <param name="windows">Every fault, in order; no two at a time.</param>
-    /// <param name="detection">The failure detector's time.</param>
+    /// <param name="detection">The failure detection time.</param>
     public static (IReadOnlyList<FaultFigures> Faults, IReadOnlyList<HistoryLine> FailedInCalm) Judge(
         IReadOnlyCollection<HistoryLine> history, IReadOnlyList<FaultWindow> windows, TimeSpan detection)
     {
@@ -38,7 +38,7 @@ internal static class Availability
             {
                 if (line.Ended < window.Began || line.Began > window.Healed) continue;
                 inFaults.Add(line);
-                if (line.Node is { } node ? window.Silenced.Contains(node) : window.LeavesNobody)
+                if (line.Node is { } node ? window.Silenced.Contains(node) : window.AllNodesUnavailable)
                 {
                     silenced++;
                     continue;
@@ -58,7 +58,7 @@ internal static class Availability
         return (figures, [.. history.Where(line => !line.Succeeded && !inFaults.Contains(line))]);
     }
 
-    // Whoever began within the time, and whoever was under way when it happened.
+    // Tolerates operations that began within the detection time or overlapped the injection or the healing.
     private static bool IsExcused(HistoryLine line, FaultWindow window, long detection) =>
         line.Began <= window.Began + detection
         || (line.Began <= window.Happened + detection && line.Ended >= window.Happened)

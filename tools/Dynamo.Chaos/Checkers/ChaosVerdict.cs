@@ -3,38 +3,36 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>What the checkers found in all histories and their ending.</summary>
+/// <summary>The violations found in the client histories and the final store contents.</summary>
 internal sealed record ChaosVerdict
 {
-    /// <summary>Acknowledged puts, and values that a client was shown, that are neither there nor replaced by who had read them.</summary>
+    /// <summary>
+    /// Acknowledged or observed values that are neither stored nor replaced by a client that read them.
+    /// </summary>
     public int Lost { get; private set; }
 
-    /// <summary>Versions that are there although an acknowledged write's context covers them.</summary>
+    /// <summary>Versions still stored although an acknowledged write's context covers them.</summary>
     public int Resurrected { get; private set; }
 
-    /// <summary>Values and elements that are there although a client was told that it had taken them away.</summary>
+    /// <summary>Values and set elements that reappeared after an acknowledged replacement or removal.</summary>
     public int Returned { get; private set; }
 
-    /// <summary>Requests that have become several versions.</summary>
+    /// <summary>Puts that produced more than one version.</summary>
     public int Doubled { get; private set; }
 
-    /// <summary>Keys where the last write wins and did not.</summary>
+    /// <summary>Violations of last-write-wins, such as an earlier write surviving a later one.</summary>
     public int Outlived { get; private set; }
 
-    /// <summary>Lists that said they were complete and lack a key.</summary>
+    /// <summary>Key listings that claimed to be complete but omit a key.</summary>
     public int Lacking { get; private set; }
 
-    /// <summary>Keys whose owners do not hold the same.</summary>
+    /// <summary>Keys whose owners store different records.</summary>
     public int Diverged { get; private set; }
 
-    /// <summary>A sentence for each of those, and for whatever else is wrong.</summary>
+    /// <summary>One message per violation, including kinds that have no counter.</summary>
     public required IReadOnlyList<string> Findings { get; init; }
 
-    /// <summary>Asks every checker.</summary>
-    /// <param name="clients">What clients did.</param>
-    /// <param name="ending">What lies in the stores.</param>
-    /// <param name="windows">Every fault.</param>
-    /// <param name="contexts">What the nodes make contexts with.</param>
+    /// <summary>Runs every checker.</summary>
     public static ChaosVerdict Of(ClientHistories clients, RunEnding ending, IReadOnlyList<FaultWindow> windows, ContextCodec contexts)
     {
         var findings = new List<string>();
@@ -53,9 +51,9 @@ internal sealed record ChaosVerdict
 
         foreach (var lines in clients.Sets.GroupBy(static l => l.Key).Select(static set => set.ToList()))
         {
-            var there = lines.Where(static l => l.AtTheEnd is true).SelectMany(static l => l.Shown ?? []).ToHashSet();
-            verdict.Lost += Add(Survival.Lost(lines, there, windows));
-            Add(Agreement.Phantoms(lines, there));
+            var present = lines.Where(static l => l.AtTheEnd is true).SelectMany(static l => l.Shown ?? []).ToHashSet();
+            verdict.Lost += Add(Survival.Lost(lines, present, windows));
+            Add(Agreement.Phantoms(lines, present));
             Add(Agreement.DifferingLastReads(lines));
             AddRemoval(lines);
         }
@@ -70,7 +68,7 @@ internal sealed record ChaosVerdict
 
         verdict.Lacking = Add(Listings.Lacking(clients.Lists, clients.Values, windows));
         Add(Listings.WrongAtTheEnd(clients.Lists, clients.Values));
-        if (ending.HintsLeft > 0) findings.Add($"{ending.HintsLeft} hints are left though every node was there.");
+        if (ending.HintsLeft > 0) findings.Add($"{ending.HintsLeft} hints remain although every node was up.");
         return verdict;
 
         void AddRemoval(IReadOnlyList<HistoryLine> lines)
@@ -79,10 +77,10 @@ internal sealed record ChaosVerdict
             verdict.Doubled += Add(Removal.Doubled(lines));
         }
 
-        int Add(IEnumerable<string> sentences)
+        int Add(IEnumerable<string> messages)
         {
             var before = findings.Count;
-            findings.AddRange(sentences);
+            findings.AddRange(messages);
             return findings.Count - before;
         }
     }

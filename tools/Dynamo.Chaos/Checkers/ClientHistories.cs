@@ -2,33 +2,33 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>All that clients sent, saw and were told.</summary>
-/// <param name="Values">Of keys whose siblings are kept.</param>
-/// <param name="Sets">Of sets: a put adds its number as an element, a delete removes the one it was given.</param>
-/// <param name="Latest">Of keys in a bucket where the last write wins.</param>
+/// <summary>The requests and responses of all clients.</summary>
+/// <param name="Values">Operations on keys that keep siblings.</param>
+/// <param name="Sets">Operations on sets: a put adds its ID as an element, and a delete removes an element.</param>
+/// <param name="Latest">Operations on last-write-wins keys.</param>
 /// <param name="Lists">Lists of the keys in <paramref name="Values"/>.</param>
 internal sealed record ClientHistories(
     IReadOnlyCollection<HistoryLine> Values, IReadOnlyCollection<HistoryLine> Sets,
     IReadOnlyCollection<HistoryLine> Latest, IReadOnlyCollection<ListLine> Lists);
 
-/// <summary>A list of keys as the client saw it; times in microseconds since 1970.</summary>
+/// <summary>One key listing as the client saw it. Times are microseconds since the Unix epoch.</summary>
 internal sealed record ListLine
 {
-    /// <summary>The node that was asked, from 0.</summary>
+    /// <summary>The zero-based index of the queried node.</summary>
     public required int Node { get; init; }
 
-    /// <summary>When it was asked for.</summary>
+    /// <summary>The time of the request.</summary>
     public required long Began { get; init; }
 
-    /// <summary>When all of it had come.</summary>
+    /// <summary>The time at which the response was complete.</summary>
     public required long Ended { get; init; }
 
-    /// <summary>The names of the keys; null when the node said that it has no complete list.</summary>
+    /// <summary>The listed keys, or null if the listing failed.</summary>
     public required IReadOnlySet<string>? Names { get; init; }
 
-    /// <summary>What it said instead.</summary>
+    /// <summary>The error message of a failed listing.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Whether it was asked for after everything had healed.</summary>
+    /// <summary>Whether this is a final listing, made after all faults had healed.</summary>
     public bool AtTheEnd { get; init; }
 }

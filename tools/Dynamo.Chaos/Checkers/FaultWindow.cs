@@ -1,22 +1,22 @@
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>One fault as it happened; times in microseconds since 1970, as in the history.</summary>
-/// <param name="Kind">Its kind.</param>
-/// <param name="Description">What happened to whom.</param>
-/// <param name="Began">When it began to happen.</param>
-/// <param name="Happened">When it had happened.</param>
-/// <param name="Healing">When it began to heal.</param>
-/// <param name="Healed">When all nodes reached each other again.</param>
-/// <param name="Silenced">Nodes, from 0, of which nothing could be asked meanwhile.</param>
+/// <summary>The timeline of one fault. Times are microseconds since the Unix epoch, as in the history.</summary>
+/// <param name="Kind">The fault's name on the command line.</param>
+/// <param name="Description">The fault and the affected nodes, for the report.</param>
+/// <param name="Began">The start of the injection.</param>
+/// <param name="Happened">The end of the injection.</param>
+/// <param name="Healing">The start of healing.</param>
+/// <param name="Healed">The time at which all nodes could reach each other again.</param>
+/// <param name="Silenced">Zero-based indexes of the nodes that could not serve requests.</param>
 internal sealed record FaultWindow(
     string Kind, string Description, long Began, long Happened, long Healing, long Healed, IReadOnlyList<int> Silenced)
 {
-    /// <summary>Whether no node was left that a client library could have asked.</summary>
-    public bool LeavesNobody { get; init; }
+    /// <summary>Whether every node was unavailable, so that a client library could not fail over.</summary>
+    public bool AllNodesUnavailable { get; init; }
 
-    /// <summary>Nodes that ran and were cut from the others.</summary>
+    /// <summary>Running nodes that were partitioned from the others.</summary>
     public IReadOnlyList<int> Apart { get; init; } = [];
 
     /// <summary>Whether a node lost its disk.</summary>
-    public bool TookDisk { get; init; }
+    public bool WipedDisk { get; init; }
 }

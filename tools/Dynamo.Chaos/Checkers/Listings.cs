@@ -2,16 +2,18 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>A list that does not say it is incomplete has every key.</summary>
+/// <summary>Checks that successful key listings are complete.</summary>
 internal static class Listings
 {
-    /// <summary>Lists that lack a key which was acknowledged before they began and not deleted before they ended.</summary>
+    /// <summary>
+    /// Reports listings that omit a key acknowledged before they began and not deleted before they ended.
+    /// </summary>
     /// <remarks>
-    /// A list has what a get would find. While nodes are cut from one another others stand in for those on the far
-    /// side, so what was acknowledged there since need not be in a list from here.
+    /// A listing has the same guarantees as a get. During a partition, fallbacks replace unreachable owners, so a
+    /// listing may omit keys that were written on the other side.
     /// </remarks>
     /// <param name="lists">Every list.</param>
-    /// <param name="history">What became of the keys.</param>
+    /// <param name="history">The operations on the keys.</param>
     /// <param name="windows">Every fault.</param>
     public static IEnumerable<string> Lacking(
         IReadOnlyCollection<ListLine> lists, IReadOnlyCollection<HistoryLine> history,
@@ -26,26 +28,26 @@ internal static class Listings
                 .OfType<HistoryLine>().ToList();
             if (missing.Count == 0) continue;
             var ago = (list.Began - missing[0].Ended) / 1000;
-            yield return $"A list by node{list.Node + 1} with {list.Names!.Count} keys said that it was complete and "
+            yield return $"A list by node{list.Node + 1} with {list.Names!.Count} keys claimed to be complete and "
                 + $"lacks {missing.Count}: {missing[0].Key}, where put {missing[0].Id} was acknowledged {ago} ms before.";
         }
     }
 
-    /// <summary>Lists after everything had healed that failed or name a key under which nothing is.</summary>
+    /// <summary>Reports final listings that failed or contain a key that has no value.</summary>
     public static IEnumerable<string> WrongAtTheEnd(
         IReadOnlyCollection<ListLine> lists, IReadOnlyCollection<HistoryLine> history)
     {
-        var there = history.Where(static l => l is { AtTheEnd: true, Shown.Count: > 0 })
+        var present = history.Where(static l => l is { AtTheEnd: true, Shown.Count: > 0 })
             .Select(static l => l.Key).ToHashSet();
         foreach (var list in lists.Where(static l => l.AtTheEnd))
         {
-            if (list.Names is null) yield return $"node{list.Node + 1} has no list when everything has healed: {list.Error}";
-            else if (list.Names.FirstOrDefault(name => !there.Contains(name)) is { } ghost)
-                yield return $"At the end node{list.Node + 1} lists {ghost}, where nothing is.";
+            if (list.Names is null) yield return $"node{list.Node + 1} cannot list keys after healing: {list.Error}";
+            else if (list.Names.FirstOrDefault(name => !present.Contains(name)) is { } ghost)
+                yield return $"At the end node{list.Node + 1} lists {ghost}, which has no value.";
         }
     }
 
-    // Acknowledged puts that no delete can have reached, not even by way of what had replaced them.
+    // Returns acknowledged puts that no delete can have removed, directly or through a value that replaced them.
     private static IEnumerable<HistoryLine> Kept(IReadOnlyList<HistoryLine> writes, ListLine list)
     {
         var before = writes.Where(l => l is { Kind: LoadKind.Put, Succeeded: true } && l.Ended < list.Began).ToList();

@@ -3,32 +3,32 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Chaos.Checkers;
 
-/// <summary>What was acknowledged is there or was replaced by who had read it, and what was replaced stays away.</summary>
+/// <summary>Checks that acknowledged writes are not lost and that replaced values are not resurrected.</summary>
 internal static class Survival
 {
-    /// <summary>Acknowledged puts and shown values that nobody can account for.</summary>
+    /// <summary>Reports acknowledged or observed values that are neither stored nor replaced.</summary>
     /// <remarks>
-    /// Back from what is there: a value that is there accounts for all that its writer had read, and so on. A delete leaves nothing
-    /// to see after a while, so each that may have taken effect accounts for what it had read; whether it was right to
-    /// go is the question of <see cref="Resurrected"/> and <see cref="Removal"/>. What was shown and never acknowledged may have
-    /// lain on one disk alone, and gone with it.
+    /// A stored value accounts, transitively, for every value that its writer had read. Tombstones are reaped, so any
+    /// delete that may have taken effect also accounts for the values that it had read; <see cref="Resurrected"/> and
+    /// <see cref="Removal"/> check the opposite direction. A value that was read but never acknowledged may have
+    /// existed on a single disk, so it may be lost when a disk is wiped.
     /// </remarks>
     /// <param name="lines">The history of a key.</param>
-    /// <param name="there">The puts whose values are there.</param>
+    /// <param name="present">The IDs of the puts whose values are stored.</param>
     /// <param name="windows">Every fault.</param>
-    public static IEnumerable<string> Lost(IReadOnlyList<HistoryLine> lines, IReadOnlySet<long> there, IReadOnlyList<FaultWindow> windows)
+    public static IEnumerable<string> Lost(IReadOnlyList<HistoryLine> lines, IReadOnlySet<long> present, IReadOnlyList<FaultWindow> windows)
     {
         var survivors = AccountedFor(
-            lines, there.Concat(lines.Where(static l => l.Kind == LoadKind.Delete && l.Nothing is not true).SelectMany(static l => l.Given ?? [])));
+            lines, present.Concat(lines.Where(static l => l.Kind == LoadKind.Delete && l.Nothing is not true).SelectMany(static l => l.Given ?? [])));
         foreach (var put in lines.Where(l => l is { Kind: LoadKind.Put, Succeeded: true } && !survivors.Contains(l.Id)))
-            yield return $"Put {put.Id} of {put.Key} by {put.Client} was acknowledged and is neither there nor replaced.";
+            yield return $"Put {put.Id} of {put.Key} by {put.Client} was acknowledged and is neither stored nor replaced.";
         var acknowledged = lines.Where(static l => l is { Kind: LoadKind.Put, Succeeded: true }).Select(static l => l.Id).ToHashSet();
         foreach (var shown in lines.SelectMany(static l => l.Shown ?? []).Distinct().Where(id => !survivors.Contains(id) && !acknowledged.Contains(id)))
-            if (!windows.Any(w => w.TookDisk && lines.All(l => l.Began < w.Happened || l.Shown?.Contains(shown) != true)))
-                yield return $"Put {shown} of {lines[0].Key} was shown to a client and is neither there nor replaced.";
+            if (!windows.Any(w => w.WipedDisk && lines.All(l => l.Began < w.Happened || l.Shown?.Contains(shown) != true)))
+                yield return $"Put {shown} of {lines[0].Key} was read by a client and is neither stored nor replaced.";
     }
 
-    /// <summary>Some puts, all that their writers had read, what the writers of that had read, and so on.</summary>
+    /// <summary>Returns the given puts and, transitively, all puts that their writers had read.</summary>
     public static HashSet<long> AccountedFor(IEnumerable<HistoryLine> lines, IEnumerable<long> puts)
     {
         var given = lines.Where(static l => l.Kind == LoadKind.Put).ToDictionary(static l => l.Id, static l => l.Given ?? []);
@@ -40,24 +40,26 @@ internal static class Survival
         return all;
     }
 
-    /// <summary>Versions that are there although an acknowledged write had been given a context that covers them.</summary>
-    /// <remarks>This looks into contexts, and so sees more than <see cref="Removal"/> and shares what nodes take for granted.</remarks>
+    /// <summary>Reports stored versions that the context of an acknowledged write covers.</summary>
+    /// <remarks>
+    /// This decodes contexts, so it detects more than <see cref="Removal"/> but shares the nodes' assumptions.
+    /// </remarks>
     public static IEnumerable<string> Resurrected(IReadOnlyList<HistoryLine> lines, KeyEnding ending, ContextCodec contexts)
     {
-        var there = ending.Merged.Siblings;
-        if (there.IsEmpty) yield break;
+        var present = ending.Merged.Siblings;
+        if (present.IsEmpty) yield break;
         var key = Key.Of(SharedLoadState.Bucket, ending.Key);
         foreach (var write in lines.Where(static l => l.IsAcknowledgedWrite && l.Nothing is not true && l.Context is not null))
         {
             if (!contexts.TryDecode(key, Convert.FromBase64String(write.Context!), out var context, out var error))
             {
-                yield return $"{write.Kind} {write.Id} of {ending.Key} was acknowledged with a context that is none: {error}";
+                yield return $"{write.Kind} {write.Id} of {ending.Key} was acknowledged with an invalid context: {error}";
                 continue;
             }
 
-            foreach (var sibling in there)
+            foreach (var sibling in present)
                 if (!sibling.IsTombstone && context.Vector.Covers(sibling.Dot))
-                    yield return $"Put {KeyEnding.PutOf(sibling)} of {ending.Key} is there, though {write.Kind} {write.Id} by {write.Client} had replaced it.";
+                    yield return $"Put {KeyEnding.PutOf(sibling)} of {ending.Key} is stored although {write.Kind} {write.Id} by {write.Client} had replaced it.";
         }
     }
 }

@@ -2,7 +2,7 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Chaos.Faults;
 
-/// <summary>Some nodes are cut from the others; clients reach all of them.</summary>
+/// <summary>Partitions some nodes from the others. Clients can still reach every node.</summary>
 internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
 {
     private int[] _silenced = [];
@@ -23,8 +23,8 @@ internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
             for (var other = 0; other < fleet.Count; other++)
             {
                 if (nodes.Contains(other)) continue;
-                fleet.Bed.Switch!.Set(node, other, PacketConditions.Cut);
-                if (bothWays) fleet.Bed.Switch!.Set(other, node, PacketConditions.Cut);
+                fleet.Testbed.Switch!.Set(node, other, PacketConditions.Cut);
+                if (bothWays) fleet.Testbed.Switch!.Set(other, node, PacketConditions.Cut);
             }
         }
 
@@ -33,7 +33,7 @@ internal sealed class CutFault(IReadOnlyList<int> nodes, bool bothWays) : Fault
 
     public override Task End(Fleet fleet, CancellationToken cancel)
     {
-        fleet.Bed.Switch!.HealAll();
+        fleet.Testbed.Switch!.HealAll();
         return Task.CompletedTask;
     }
 }
@@ -50,7 +50,7 @@ internal sealed class LinkPauseFault : Fault
     public override Task End(Fleet fleet, CancellationToken cancel) => FleetLink.Pause(fleet, isPaused: false, cancel);
 }
 
-/// <summary>Packets between some nodes and all others are lost at random, or delayed; those of clients are not.</summary>
+/// <summary>Drops or delays packets between some nodes and all others. Client traffic is unaffected.</summary>
 internal sealed class SlowFault(IReadOnlyList<int> nodes, double loss, int delay, int jitter) : Fault
 {
     public override string Description => loss > 0
@@ -61,14 +61,14 @@ internal sealed class SlowFault(IReadOnlyList<int> nodes, double loss, int delay
 
     public override Task Begin(Fleet fleet, CancellationToken cancel)
     {
-        var line = new PacketConditions(loss, TimeSpan.FromMilliseconds(delay), TimeSpan.FromMilliseconds(jitter));
+        var conditions = new PacketConditions(loss, TimeSpan.FromMilliseconds(delay), TimeSpan.FromMilliseconds(jitter));
         foreach (var node in nodes)
         {
             for (var other = 0; other < fleet.Count; other++)
             {
                 if (other == node) continue;
-                fleet.Bed.Switch!.Set(node, other, line);
-                fleet.Bed.Switch!.Set(other, node, line);
+                fleet.Testbed.Switch!.Set(node, other, conditions);
+                fleet.Testbed.Switch!.Set(other, node, conditions);
             }
         }
 
@@ -77,7 +77,7 @@ internal sealed class SlowFault(IReadOnlyList<int> nodes, double loss, int delay
 
     public override Task End(Fleet fleet, CancellationToken cancel)
     {
-        fleet.Bed.Switch!.HealAll();
+        fleet.Testbed.Switch!.HealAll();
         return Task.CompletedTask;
     }
 }

@@ -3,7 +3,7 @@ using Dynamo.Core;
 
 namespace Dynamo.Chaos.Faults;
 
-/// <summary>Processes are killed, and started again when it ends.</summary>
+/// <summary>Kills nodes with SIGKILL and restarts them on healing.</summary>
 internal sealed class KillFault(IReadOnlyList<int> nodes) : Fault
 {
     public override string Description => $"kill -9 of {Names(nodes)}";
@@ -19,20 +19,18 @@ internal sealed class KillFault(IReadOnlyList<int> nodes) : Fault
     }
 }
 
-/// <summary>A process stands still for a moment or a minute: its sockets stay open, and nobody answers.</summary>
-/// <param name="node">Whose.</param>
-/// <param name="lasting">How long.</param>
-internal sealed class PauseFault(int node, TimeSpan lasting) : Fault
+/// <summary>Pauses a node with SIGSTOP: its sockets stay open, but it does not respond.</summary>
+internal sealed class PauseFault(int node, TimeSpan duration) : Fault
 {
     private const double ShortestSeconds = 0.6, LongestSeconds = 60;
 
-    public override string Description => string.Create(CultureInfo.InvariantCulture, $"SIGSTOP of {Names([node])} for {lasting.TotalSeconds:0.0} s");
+    public override string Description => string.Create(CultureInfo.InvariantCulture, $"SIGSTOP of {Names([node])} for {duration.TotalSeconds:0.0} s");
 
     public override IReadOnlyList<int> Silenced => [node];
 
-    public override TimeSpan? Lasting => lasting;
+    public override TimeSpan? Duration => duration;
 
-    /// <summary>Draws how long: as often below six seconds as above.</summary>
+    /// <summary>Picks a log-uniform duration, with a median of six seconds.</summary>
     public static TimeSpan Draw(Prng random) =>
         TimeSpan.FromSeconds(ShortestSeconds * Math.Pow(LongestSeconds / ShortestSeconds, random.Below(1001) / 1000.0));
 
@@ -49,14 +47,14 @@ internal sealed class PauseFault(int node, TimeSpan lasting) : Fault
     }
 }
 
-/// <summary>A node's disk is lost: it is killed, and started over an empty folder.</summary>
+/// <summary>Simulates disk loss: kills a node and restarts it with an empty data directory.</summary>
 internal sealed class WipeFault(int node) : Fault
 {
     public override string Description => $"{Names([node])} killed, and restarted with an empty data directory";
 
     public override IReadOnlyList<int> Silenced => [node];
 
-    public override bool TakesDisk => true;
+    public override bool WipesDisk => true;
 
     public override async Task Begin(Fleet fleet, CancellationToken cancel)
     {
@@ -74,7 +72,7 @@ internal sealed class WipeFault(int node) : Fault
     public override Task Recover(Fleet fleet, CancellationToken cancel) => fleet.Fill(node, cancel);
 }
 
-/// <summary>A node is stopped as an administrator does, and started again.</summary>
+/// <summary>Stops a node gracefully with SIGTERM and restarts it.</summary>
 internal sealed class RestartFault(int node) : Fault
 {
     private int _exitCode;
