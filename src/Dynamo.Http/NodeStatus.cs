@@ -51,9 +51,7 @@ public sealed record NodeStatus(
 }
 
 /// <summary>A ring member as another node sees it.</summary>
-/// <param name="Node">The member.</param>
-/// <param name="Reachable">Whether requests are sent to it.</param>
-/// <param name="Url">Its HTTP address when known, else "".</param>
+/// <remarks><c>Url</c> is the member's HTTP address, or "" if it is unknown.</remarks>
 public sealed record NodeReachability(NodeId Node, bool Reachable, string Url)
 {
     /// <summary>The round-trip time; zero if it is only a few milliseconds or has not been measured.</summary>

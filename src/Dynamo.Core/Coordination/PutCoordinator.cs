@@ -55,18 +55,11 @@ public sealed class PutCoordinator
     private ReplicaPut? _toOwners;
 
     /// <summary>Creates a put that has not written anything yet.</summary>
-    /// <param name="id">The request's id at this coordinator.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="context">The decoded context: the siblings to replace and the timestamp to exceed.</param>
-    /// <param name="quorum">N, W, PW and DW.</param>
-    /// <param name="lastWriteWins">Whether the put replaces all stored versions.</param>
-    /// <param name="targets">The replicas to write to.</param>
-    /// <param name="self">This node.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="timeout">The timeout of the request.</param>
-    /// <param name="replicaTimeout">The time after which an unresponsive replica is replaced by a fallback.</param>
-    /// <param name="increment">The amount to add to a counter, or null for an ordinary put.</param>
-    /// <param name="other">The replicas and quorum of the second ring during a membership change, or null.</param>
+    /// <remarks>
+    /// A replica that does not respond within <c>replicaTimeout</c> is replaced by a fallback. <c>increment</c> is null
+    /// unless a counter is updated. <c>other</c> is the second ring's write group during a membership change. With
+    /// <c>lastWriteWins</c>, the put replaces all stored versions.
+    /// </remarks>
     public PutCoordinator(
         RequestId id, PutRequest request, CausalContext context, WriteQuorum quorum, bool lastWriteWins,
         ReplicaTargets targets, NodeId self, Instant now, TimeSpan timeout, TimeSpan replicaTimeout, long? increment = null,

@@ -8,15 +8,9 @@ namespace Dynamo.Core;
 /// (<see cref="ForwardIncrement"/>). After that no other node is tried unless that node declines, and no response
 /// ends as a timeout that may take effect.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4.
+/// Candidates are tried in order, each for <c>acceptTimeout</c>. <c>needed</c> is W, which is reported on a timeout.
+/// <c>increment</c> is null unless a counter is updated.
 /// </remarks>
-/// <param name="id">The request's id at this node.</param>
-/// <param name="request">The request.</param>
-/// <param name="needed">W, which is reported if the request times out.</param>
-/// <param name="candidates">The other nodes that may coordinate, in order of preference.</param>
-/// <param name="now">The current time.</param>
-/// <param name="timeout">The timeout of the request.</param>
-/// <param name="acceptTimeout">The time that a candidate has to accept the write.</param>
-/// <param name="increment">The amount to add to a counter, or null for an ordinary put.</param>
 public sealed class PutForwarder(
     RequestId id, PutRequest request, int needed, IEnumerable<NodeId> candidates,
     Instant now, TimeSpan timeout, TimeSpan acceptTimeout, long? increment = null)

@@ -4,10 +4,8 @@ namespace Dynamo.Core;
 /// <remarks>
 /// A fallback without the key proves nothing, since it may never have been written to. It counts for R only after
 /// every reachable owner has responded or timed out. The same holds for an owner that is refilling an empty store.
+/// <c>owners</c> includes unreachable ones. A CRDT (<c>isDataType</c>) may consist of many rows.
 /// </remarks>
-/// <param name="quorum">N, R and PR.</param>
-/// <param name="owners">The number of owners, reachable or not.</param>
-/// <param name="isDataType">Whether the key is a CRDT, which may consist of many rows.</param>
 internal sealed class ReadResponses(ReadQuorum quorum, int owners, bool isDataType)
 {
     private int _completed;

@@ -27,11 +27,9 @@ public sealed record OwnerReadRequest(Key Key, ulong RingVersion, int ShowUpTo, 
 public sealed record PutRequest(Key Key, ReadOnlyMemory<byte> Context, Value? Value, PutOptions Options) : ClientRequest;
 
 /// <summary>A CRDT update, decoded from the put that carries it (<see cref="DataUpdate.ToRequest"/>).</summary>
-/// <param name="Key">The CRDT's key.</param>
-/// <param name="Context">The causal context from a read, or empty to apply removes to the current contents.</param>
-/// <param name="Update">The changes.</param>
-/// <param name="Options">Overrides of the bucket's properties.</param>
-/// <param name="DecodeError">The error if the update could not be decoded, otherwise null.</param>
+/// <remarks>
+/// An empty context applies removes to the current contents. <c>DecodeError</c> is set if the update was malformed.
+/// </remarks>
 internal sealed record UpdateRequest(
     Key Key, ReadOnlyMemory<byte> Context, DataUpdate Update, PutOptions Options, DynamoError? DecodeError) : ClientRequest
 {

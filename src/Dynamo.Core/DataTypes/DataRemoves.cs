@@ -20,9 +20,7 @@ internal static class DataRemoves
     }
 
     /// <summary>Returns the update with every remove resolved to specific versions.</summary>
-    /// <param name="update">The update.</param>
-    /// <param name="context">The client's context, or null to remove the stored versions.</param>
-    /// <param name="stored">The stored rows, which are needed only without a context.</param>
+    /// <remarks>A null context removes the stored versions; only then is <c>stored</c> needed.</remarks>
     public static DataUpdate Resolve(DataUpdate update, DataContext? context, DataRows stored)
     {
         var resolved = new DataUpdate(update.Root.Kind);

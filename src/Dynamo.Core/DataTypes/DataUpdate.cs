@@ -183,11 +183,7 @@ public sealed class DataUpdate
 }
 
 /// <summary>A change at one path of a CRDT.</summary>
-/// <param name="Action">The operation.</param>
-/// <param name="Path">The path.</param>
-/// <param name="Bytes">The row's new value, for actions that have one.</param>
-/// <param name="Delta">The amount to add to a counter.</param>
-/// <param name="Seen">The observed versions to remove, or null until they are resolved.</param>
+/// <remarks><c>Seen</c> holds the observed versions to remove, and is null until they are resolved.</remarks>
 internal sealed record DataChange(
     DataAction Action, DataPath Path, ReadOnlyMemory<byte> Bytes = default, long Delta = 0, VersionVector? Seen = null)
 {

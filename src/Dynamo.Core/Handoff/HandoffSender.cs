@@ -10,12 +10,9 @@ namespace Dynamo.Core;
 /// updated meanwhile. Removals are batched to save commits. A timeout or rejection pauses delivery, with exponential
 /// backoff up to 30 s.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.6.
+/// <c>entropy</c> is a random seed that keeps request ids distinct across restarts. <c>share</c> is the fraction of the
+/// rate that <see cref="BackgroundPace"/> allows; 1 if null.
 /// </remarks>
-/// <param name="owner">The owner.</param>
-/// <param name="store">The local store.</param>
-/// <param name="settings">The window size and rate limit.</param>
-/// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
-/// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
 public sealed class HandoffSender(
     NodeId owner, INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null) : INodeMachine
 {

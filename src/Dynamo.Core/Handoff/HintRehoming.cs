@@ -10,11 +10,9 @@ namespace Dynamo.Core;
 /// As in <see cref="HandoffSender"/>, a hint is sent only once it is durable locally. It is removed only when all of
 /// its new destinations have stored it durably.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.6 and 4.8.
+/// <c>entropy</c> is a random seed that keeps request ids distinct across restarts. <c>share</c> is the fraction of the
+/// rate that <see cref="BackgroundPace"/> allows; 1 if null.
 /// </remarks>
-/// <param name="store">The local store.</param>
-/// <param name="settings">The handoff window size and rate limit.</param>
-/// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
-/// <param name="share">The fraction of the rate that <see cref="BackgroundPace"/> allows; 1 if null.</param>
 public sealed class HintRehoming(
     INodeStore store, NodeSettings settings, ulong entropy, Func<double>? share = null) : INodeMachine
 {

@@ -46,9 +46,7 @@ public static partial class IndexField
                 $"'{field}' is not a valid index field: the name must end in _bin (strings) or _int (integers).");
 
     /// <summary>Attempts to encode a term. Returns false if an integer field is given an invalid integer.</summary>
-    /// <param name="field">The field.</param>
-    /// <param name="written">The term as UTF-8 text.</param>
-    /// <param name="term">The encoded term.</param>
+    /// <remarks><c>written</c> is the term as UTF-8 text.</remarks>
     public static bool TryRead(string field, ReadOnlySpan<byte> written, out byte[] term)
     {
         if (!IsInteger(field))

@@ -1,12 +1,9 @@
 namespace Dynamo.Core;
 
 /// <summary>The result of applying a put, delete or increment to an own row or a hint.</summary>
-/// <param name="Previous">The previous record, or an empty one.</param>
-/// <param name="Row">The new row.</param>
-/// <param name="Dot">The write's dot.</param>
-/// <param name="Written">The causal context to return to the client.</param>
-/// <param name="IsIncrement">Whether the write is an increment.</param>
-/// <param name="Replaced">The versions that the write supersedes.</param>
+/// <remarks>
+/// <c>Written</c> is the context to return to the client; <c>Replaced</c> holds the superseded versions.
+/// </remarks>
 internal readonly record struct RowWrite(
     Record Previous, StoredRecord Row, Dot Dot, VersionVector Written, bool IsIncrement, VersionVector Replaced)
 {
@@ -21,12 +18,10 @@ internal readonly record struct RowWrite(
     public Record VersionOnly => Record.Empty.Put(Replaced, Version, Claim);
 
     /// <summary>Applies a write to a row.</summary>
-    /// <param name="row">The existing row, or null.</param>
-    /// <param name="write">The write.</param>
-    /// <param name="dot">The dot that this store has just issued for it.</param>
-    /// <param name="lastDelegated">The counter of the key's last dot that was delegated to another node, or 0.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="settings">The settings, which determine whether clocks are truncated as in the paper.</param>
+    /// <remarks>
+    /// <c>lastDelegated</c> is the counter of the key's last dot that was delegated to another node, or 0. The settings
+    /// determine whether clocks are truncated as in the paper.
+    /// </remarks>
     public static RowWrite Of(StoredRecord? row, CoordinateWrite write, Dot dot, ulong lastDelegated, Instant now, NodeSettings settings)
     {
         var held = row?.Record ?? Record.Empty;

@@ -9,13 +9,9 @@ namespace Dynamo.Core;
 /// </code>
 /// The replica reports every change before it reaches the store. Readers therefore never see half an update, the store
 /// needs no snapshot, and writers are not blocked.
+/// <c>hinted</c> holds the CRDT's rows that this node stores as hints. <c>failures</c> is the store's count of failed
+/// transactions when the read began. <c>crdtKey</c> may name only a part of the CRDT.
 /// </remarks>
-/// <param name="from">The requesting node.</param>
-/// <param name="id">The request id.</param>
-/// <param name="crdtKey">The key of the CRDT, or of the part of it to read.</param>
-/// <param name="isDigest">Whether a digest is sufficient.</param>
-/// <param name="hinted">The CRDT's rows that this node holds as hints.</param>
-/// <param name="failures">The store's count of failed transactions when the read began.</param>
 internal sealed class RowsRead(NodeId from, RequestId id, Key crdtKey, bool isDigest, DataRows hinted, long failures)
 {
     // A larger page buffer is not reused.

@@ -126,9 +126,7 @@ internal sealed class DataTarget
 internal readonly record struct DataOperation(DataKind Kind, DataUpdate? Update, long Delta = 0);
 
 /// <summary>The result of a CRDT request.</summary>
-/// <param name="Outcome">The outcome.</param>
-/// <param name="Value">The value, or null if it does not exist or was not requested.</param>
-/// <param name="Context">The causal context for removals; empty for types without one, such as counters.</param>
+/// <remarks>The value is null if it is missing or was not requested. Counters have an empty context.</remarks>
 internal readonly record struct DataTypeResult(
     Outcome Outcome, DataValue? Value = null, ReadOnlyMemory<byte> Context = default)
 {

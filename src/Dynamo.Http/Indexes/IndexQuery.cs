@@ -30,13 +30,10 @@ internal sealed record IndexQuery
     public bool IncludesTerms => ReturnTerms && IsRange && !IndexField.IsOfAll(Range.Field);
 
     /// <summary>Parses a query. The node validates it again.</summary>
-    /// <param name="bucket">The bucket, in the form of <see cref="Key.Bucket"/>.</param>
-    /// <param name="field">The field, in any letter case.</param>
-    /// <param name="from">The lower bound, with integers as decimal text.</param>
-    /// <param name="to">The upper bound, or null for an exact match.</param>
-    /// <param name="pattern">A regular expression; "" for none.</param>
-    /// <param name="continuation">The paging token; "" for the first page.</param>
-    /// <param name="query">The query.</param>
+    /// <remarks>
+    /// Integer bounds are decimal text. A null <c>to</c> requests an exact match. <c>pattern</c> (a regular expression)
+    /// and <c>continuation</c> are "" if absent. The field may be in any letter case.
+    /// </remarks>
     public static DynamoError? Read(string bucket, string field, byte[] from, byte[]? to, string pattern, string continuation, out IndexQuery query)
     {
         query = null!;

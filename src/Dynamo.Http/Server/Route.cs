@@ -1,10 +1,7 @@
 namespace Dynamo.Http;
 
 /// <summary>A route: its methods, path parameters and handler.</summary>
-/// <param name="Methods">The allowed methods and their required permissions.</param>
-/// <param name="BucketSegment">The index of the bucket segment; 0 for none.</param>
-/// <param name="KeySegment">The index of the key segment; 0 for none.</param>
-/// <param name="Run">The request handler.</param>
+/// <remarks><c>BucketSegment</c> and <c>KeySegment</c> are indexes of path segments, or 0 for none.</remarks>
 internal sealed record Route(RouteMethods Methods, int BucketSegment, int KeySegment, Func<HttpRequestContext, Task> Run)
 {
     /// <summary>Whether the route accesses keys and is subject to load shedding. Administration never is.</summary>

@@ -56,9 +56,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     }
 
     /// <summary>Returns keys in order and whether they are deleted, including those of damaged records.</summary>
-    /// <param name="partition">Their partition.</param>
-    /// <param name="range">The keys to return.</param>
-    /// <param name="corruptKeys">Collects the rows whose key is corrupt; null to return those as well.</param>
+    /// <remarks>Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null.</remarks>
     public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>
         ScanRecords(partition, range, corruptKeys)
             .Select(static at => (at.Key, at.Row.Number(2) == (long)RowKind.Deleted));
@@ -189,13 +187,10 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     private Statement? _rowsOf;
 
     /// <summary>Passes the rows of a CRDT to a callback in key order, undecoded since there may be many.</summary>
-    /// <param name="partition">Their partition.</param>
-    /// <param name="whole">The CRDT's key. Its own row is included.</param>
-    /// <param name="after">The exclusive lower bound; null for no bound.</param>
-    /// <param name="pending">Changes that are not in the database yet, in the same range and order.</param>
-    /// <param name="limit">The maximum number of rows.</param>
-    /// <param name="maxBytes">The page ends with the row that reaches this total size.</param>
-    /// <param name="take">Called for each row.</param>
+    /// <remarks>
+    /// The row of <c>whole</c>, the CRDT's key, is included; <c>after</c> is exclusive. <c>pending</c> holds the sorted
+    /// changes in the range that are not in the database yet. The page ends with the row that reaches <c>maxBytes</c>.
+    /// </remarks>
     /// <returns>Whether more rows may follow.</returns>
     public bool ReadRows(
         PartitionId partition, Key whole, Key? after, List<(Key Key, Pending Pending)> pending, int limit, long maxBytes, TakeRow take)
