@@ -221,7 +221,7 @@ public sealed partial class DynamoSystem
 
     // Returns null if the actor system terminates first, because a stopped actor never responds.
     private async Task<T?> UnlessStopped<T>(Task<T> response)
-        where T : class =>
+        where T : class? =>
         await Task.WhenAny(response, ActorSystem.WhenTerminated).ConfigureAwait(false) == response
             ? await response.ConfigureAwait(false)
             : null;
@@ -256,7 +256,7 @@ public sealed partial class DynamoSystem
 
     /// <summary>Runs a function on the ring actor; returns null if the node has stopped.</summary>
     internal async Task<T?> Membership<T>(Func<ClusterViewManager, Effects, T> query)
-        where T : class
+        where T : class?
     {
         var receiver = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         _wiring.Actors.Ring.Tell(

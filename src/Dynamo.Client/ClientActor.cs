@@ -123,8 +123,8 @@ internal sealed partial class ClientActor : UntypedActor
                 OnReplies(replies.Bytes.Span, now);
                 break;
             case ClientChunk chunk:
-                _assembler.Add(Sender, chunk.Bytes.Span, now, out var whole, out var error);
-                if (error.Length > 0) WarnRejected("a chunk", error);
+                var error = _assembler.Add(Sender, chunk.Bytes.Span, now, out var whole);
+                if (error is not null) WarnRejected("a chunk", error.Message);
                 else if (whole is not null) OnReplies(whole, now);
                 break;
             case RingSnapshot snapshot:

@@ -54,6 +54,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// the application sets <c>akka.actor.provider</c>, it also enables Akka.Remote on a free port of 127.0.0.1.
     /// </remarks>
     public static Config DefaultConfig() => ConfigurationFactory.ParseString(ClientProtocol.DispatcherAndSerializers)
+        // ReleasedProvider turns on Akka.Remote, which programs written for earlier releases expect.
         .WithFallback(ConfigurationFactory.ParseString(ReleasedProvider.Setting));
 
     /// <summary>Returns a configuration that enables TLS for the client and the application's Akka.Remote.</summary>

@@ -305,7 +305,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         await other.UnlinkFrom(this).ConfigureAwait(false);
     }
 
-    private bool IsLinkConnected => _members.Values.Any(static member => member.View?.RemoteCluster is { Problem: "" });
+    private bool IsLinkConnected => _members.Values.Any(static member => member.View?.RemoteCluster is { Error: null });
 
     private Task UnlinkFrom(EmbeddedCluster other) => Change(at => new MembershipChange.Unlink(ClusterLink.NameFor(other.Founding.ClusterName), at));
 

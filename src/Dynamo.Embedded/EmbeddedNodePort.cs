@@ -189,9 +189,8 @@ internal sealed class EmbeddedNodePort(
     public Task<MembershipAnswer<MembershipStatus>> Membership() => Ask(static (node, _, _) => StatusOf(node));
 
     public Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force) =>
-        Ask((node, _, _) => node.Stage(change, force) is { Length: > 0 } error
-            ? Reject<MembershipStatus>(error)
-            : StatusOf(node));
+        Ask((node, _, _) =>
+            node.StageChange(change, force) is { } error ? Reject<MembershipStatus>(error.Message) : StatusOf(node));
 
     public Task<MembershipAnswer<MembershipStatus>> ClearStaged() => Ask(static (node, _, _) =>
     {
@@ -216,7 +215,7 @@ internal sealed class EmbeddedNodePort(
             // If another change was staged or committed while nodes were starting, plan again.
             var response = await Ask((node, now, effects) => PlanMark.Of(node.Plan()) != PlanMark.Of(plan)
                 ? new MembershipAnswer<MembershipPlan>(null)
-                : node.Commit(plan, now, effects) is { Length: > 0 } error ? Reject<MembershipPlan>(error)
+                : node.CommitPlan(plan, now, effects) is { } error ? Reject<MembershipPlan>(error.Message)
                 : new MembershipAnswer<MembershipPlan>(plan)).ConfigureAwait(false);
             if (response.Value is not null || response.Sentence.Length > 0) return response;
         }

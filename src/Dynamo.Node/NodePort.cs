@@ -35,8 +35,8 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
     public async Task<MembershipAnswer<MembershipStatus>> Membership() => StatusOf(await _node.Membership().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
 
     public async Task<MembershipAnswer<MembershipStatus>> Stage(MembershipChange change, bool force) =>
-        await _node.Stage(change, force).ConfigureAwait(false) is { Length: > 0 } refusal
-            ? new MembershipAnswer<MembershipStatus>(null, refusal)
+        await _node.Membership((ring, _) => ring.Stage(change, force)).ConfigureAwait(false) is { } error
+            ? new MembershipAnswer<MembershipStatus>(null, error.Message)
             : await Membership().ConfigureAwait(false);
 
     public async Task<MembershipAnswer<MembershipStatus>> ClearStaged() => StatusOf(await _node.ClearStaged().ConfigureAwait(false), await RepairProgress().ConfigureAwait(false));
@@ -45,12 +45,12 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
         await _node.Plan().ConfigureAwait(false) is { } plan ? new MembershipAnswer<MembershipPlan>(plan) : Stopped<MembershipPlan>();
 
     public async Task<MembershipAnswer<MembershipPlan>> Commit(ulong? basedOn) =>
-        await _node.Commit(plan => PlanMark.Check(plan, basedOn)).ConfigureAwait(false) switch
+        await _node.Membership((ring, effects) =>
         {
-            null => Stopped<MembershipPlan>(),
-            (_, { Length: > 0 } error) => new MembershipAnswer<MembershipPlan>(null, error),
-            (var committed, _) => new MembershipAnswer<MembershipPlan>(committed),
-        };
+            var plan = ring.Plan();
+            var error = PlanMark.Validate(plan, basedOn) ?? ring.Commit(plan, effects);
+            return error is null ? new(plan) : new MembershipAnswer<MembershipPlan>(null, error.Message);
+        }).ConfigureAwait(false) ?? Stopped<MembershipPlan>();
 
     public Task<NodeStatus> Status()
     {

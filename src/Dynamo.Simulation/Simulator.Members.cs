@@ -90,10 +90,9 @@ internal sealed partial class Simulator
         {
             machine.Staged.Clear();
             var isForced = force || _mutant?.TreatsReplacedAsDead == true;
-            error = machine.Membership.StageChange(change(now), machine.View, isForced);
+            error = machine.StageChange(change(now), isForced);
             var plan = machine.Plan();
-            if (error is null && machine.Commit(plan, now, effects) is { Length: > 0 } message)
-                error = DynamoError.Precondition(message);
+            error ??= machine.CommitPlan(plan, now, effects);
             // Record the planned changes: the plan decides whether a replaced member hands off its data.
             if (error is null) Recorder.History.ChangesCommitted.AddRange(plan.Changes);
         });

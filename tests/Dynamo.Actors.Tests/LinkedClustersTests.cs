@@ -197,7 +197,7 @@ public sealed class LinkedClustersTests
     {
         await Link(here, there, "far");
         await Link(there, here, "near");
-        await LoopbackCluster.Until(() => here[1].View.RemoteCluster is { Problem: "" } && there[1].View.RemoteCluster is { Problem: "" }, "the clusters are connected");
+        await LoopbackCluster.Until(() => here[1].View.RemoteCluster is { Error: null } && there[1].View.RemoteCluster is { Error: null }, "the clusters are connected");
     }
 
     private static async Task Link(LoopbackCluster cluster, LoopbackCluster with, string name, bool dials = true, ulong id = Id, bool force = false)

@@ -85,10 +85,10 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Contains($"node2 is reachable from the cluster but not from this machine: The node at {_node.Url} is node1, not node2.", run.Text);
         OnCluster("");
         _node.On("GET /admin/node", 200, """
-            {"name":"node1","hints":{},"refused":[{"name":"node2","address":"akka.tcp://dynamo@h:1","why":"its dynamo.cluster.key is another one"}]}
+            {"name":"node1","hints":{},"refused":[{"name":"node2","address":"akka.tcp://dynamo@h:1","why":"its dynamo.cluster.key is different"}]}
             """);
         run = await _node.Run("status");
-        Assert.Contains("1. A process at akka.tcp://dynamo@h:1 claims to be node2 and is rejected: its dynamo.cluster.key is another one.", run.Text);
+        Assert.Contains("1. A process at akka.tcp://dynamo@h:1 claims to be node2 and is rejected: its dynamo.cluster.key is different.", run.Text);
         Assert.DoesNotContain("is unreachable", run.Text);
     }
 

@@ -25,12 +25,12 @@ internal sealed class ClusterKeyFile
     /// <summary>Reloads the file if it has changed. Call this once a second.</summary>
     public void Check()
     {
-        if (_file?.Check() is not { } error) return;
+        if (_file is null || !_file.Poll(out var error)) return;
         var count = _file.Current.Length;
         var (presented, accepted) = count == 1 ? ("the key", "no other") : ($"the first of the {count} keys", "all of them");
         _wiring.LogReload(
             _file.Path, error, $"This node presents {presented} of {_file.Path} to its peers, and accepts {accepted}.");
-        if (error.Length > 0) return;
+        if (error is not null) return;
         var changed = new KeysChanged(_wiring.State.Keys = new ClusterKeys(_wiring.Founding, _file.Current));
         _wiring.Actors.Peers.Tell(changed, ActorRefs.NoSender);
         _wiring.Actors.Coordinator.Tell(changed, ActorRefs.NoSender);

@@ -24,6 +24,7 @@ internal static class RemoteCertificate
         var path = config.GetString($"{Transport}.ssl.certificate.path", "") ?? "";
         var password = config.GetString($"{Transport}.ssl.certificate.password", "") ?? "";
         // If the file has become unreadable, the transport logs that and keeps the certificate that was last reported.
+        // Passing no current time skips the validity check, so that an expired certificate is reported too.
         using var file = CertificateFile.Read(path, password, now: null, out _);
         if (file is not null)
             telemetry.ReportCertificate(CertificateExpiry.Of(CertificateExpiry.Remote, file.Certificate, file.Signers));

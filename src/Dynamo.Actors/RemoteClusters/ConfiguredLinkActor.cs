@@ -68,8 +68,8 @@ internal sealed class ConfiguredLinkActor : UntypedActor, IWithTimers
         if (obstacle == _lastWarning || now < _startedAt + WarnAfter) return;
         _lastWarning = obstacle;
         var errors = _remoteRing is not null ? "" : string.Concat(
-            _endpoints.Where(static endpoint => endpoint.LastError.Length > 0)
-                .Select(static endpoint => $" {endpoint.Contact}: {endpoint.LastError}."));
+            _endpoints.Where(static endpoint => endpoint.LastFailure is not null)
+                .Select(static endpoint => $" {endpoint.Contact}: {endpoint.LastFailure!.Message}."));
         _wiring.Log(
             EventLevel.Warning, EventNames.LinkNotMade, "dynamo.link",
             $"The link with {_setting.Name} configured in dynamo.link is not established yet. {obstacle}{errors}",

@@ -172,7 +172,7 @@ public sealed record AkkaSettings
             {{ClosedSerializers}}
             akka.cluster.downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             akka.cluster.run-coordinated-shutdown-when-down = off
-            akka.cluster.roles = [{{HoconText.Quote(IslandActor.RolePrefix + Self.Name)}}]
+            akka.cluster.roles = [{{HoconText.Quote(ClusterJoinActor.RolePrefix + Self.Name)}}]
             {{tls}}
             """;
     }

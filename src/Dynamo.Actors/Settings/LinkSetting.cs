@@ -23,7 +23,7 @@ internal sealed record LinkSetting(string Name, string Address, ulong Id)
         List<string> nodes = [.. reader.Entries(NodesSetting).Select(static entry => entry.GetString()?.Trim() ?? "")];
         if (name.Length == 0 && key.Length == 0 && nodes.Count == 0) return null;
         var before = errors.Count;
-        if (ClusterLink.CheckName(name) is { Length: > 0 } error) errors.Add($"{NameSetting} is \"{name}\". {error}");
+        if (ClusterLink.ValidateName(name) is { } error) errors.Add($"{NameSetting} is \"{name}\". {error.Message}");
         if (key.Length < MinKeyLength) errors.Add($"{KeySetting} has {key.Length} characters; it must have at least {MinKeyLength} and be the same in both clusters.");
         foreach (var node in nodes.Where(static node => Contact.Parse(node) is null && !IsHttp(node)))
             errors.Add($"{NodesSetting} has \"{UrlCredentials.Mask(node)}\", which is neither host:port, such as fra1:9001, nor an HTTP URL.");

@@ -35,9 +35,10 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
     {
         if (!IsDirectoryName(name))
             throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
-        using (var known = await node.SendUnchecked(HttpMethod.Head, Path, "", cancel))
-            if (known.StatusCode == HttpStatusCode.NotFound)
-                throw new CommandFailure(ExitCode.Failure, $"Its version can only be backed up on its own host: 'dynamo backup {name} --to DIRECTORY'.");
+        using (var probe = await node.SendUnchecked(HttpMethod.Head, Path, "", cancel))
+            if (probe.StatusCode == HttpStatusCode.NotFound)
+                throw new CommandFailure(ExitCode.Failure, "The node runs an older release that cannot send backups over HTTP. "
+                    + $"Upgrade it, or write the backup on its host: 'dynamo backup {name} --to DIRECTORY'.");
         var sent = 0L;
         return await Retry.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
     }
@@ -52,7 +53,8 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var (head, bytes) = (new byte[ImageWireFormat.FrameHeaderBytes], new byte[ImageWireFormat.MaxChunkBytes]);
-        (BackupMark Mark, string Runtime, long Bytes)? image = null;
+        // Set by the header frame. HostKind is "akka" or "embedded".
+        (BackupMark Mark, string HostKind, long Bytes)? image = null;
         for (var at = 0L; ;)
         {
             idle.CancelAfter(IdleTimeout);
@@ -76,13 +78,13 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
                     at += chunk;
                     break;
                 case ImageWireFormat.End when image is { } whole && at >= whole.Bytes:
-                    var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.Runtime));
+                    var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind));
                     return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
                     throw MalformedResponse(name);
             }
 
-            if (image is { } known) progress(Math.Min(at, known.Bytes), known.Bytes);
+            if (image?.Bytes is { } totalBytes) progress(Math.Min(at, totalBytes), totalBytes);
         }
     }
 

@@ -108,10 +108,10 @@ internal sealed class EmbeddedTarget : IBenchTarget, IAsyncDisposable
     {
         var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions());
         await cluster.WhenConnected(cancel);
-        var error = await cluster.Nodes[0].Port.SetProperties(bucket, BucketProperties.Standard with { AllowMult = false });
-        if (error.Length == 0) return new EmbeddedTarget(cluster, bucket, value);
+        var error = await cluster.Nodes[0].Port.TrySetProperties(bucket, BucketProperties.Standard with { AllowMult = false });
+        if (error is null) return new EmbeddedTarget(cluster, bucket, value);
         await cluster.DisposeAsync();
-        throw new CommandFailure(ExitCode.Failure, error);
+        throw new CommandFailure(ExitCode.Failure, error.Message);
     }
 
     public IBenchConnection Connect(int number) => new Connection(this, _cluster.Nodes[number % _cluster.Nodes.Count]);

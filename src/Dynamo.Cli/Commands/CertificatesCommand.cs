@@ -64,7 +64,7 @@ internal static class CertificatesCommand
                 Password = password,
                 Force = parse.GetValue(force),
             };
-            if (options.Check() is { Length: > 0 } error) throw new CommandFailure(ExitCode.Usage, error);
+            if (options.Check() is { } error) throw new CommandFailure(ExitCode.Usage, error);
             var madeAuthority = Make(options);
             if (session.WantsJson(parse)) Document(session.Terminal, options, madeAuthority);
             else Show(session.Terminal, options, madeAuthority);

@@ -97,8 +97,8 @@ internal static class LinkCommand
             var linkName = parse.GetValue(name)!;
             if (localCluster.Id == remoteCluster.Id)
                 throw new CommandFailure(ExitCode.Failure, $"Both addresses belong to the cluster {localCluster.Name}, or both clusters were created with the same configuration and have the same id.");
-            if (LinkCompatibility.ComparePartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { Length: > 0 } mismatch)
-                throw new CommandFailure(ExitCode.Failure, mismatch);
+            if (LinkCompatibility.CheckPartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { } mismatch)
+                throw new CommandFailure(ExitCode.Failure, mismatch.Message);
             if (LinkCompatibility.Differences(localCluster.Buckets, linkName, remoteCluster.Buckets).ToList() is { Count: > 0 } differences)
                 throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
@@ -267,7 +267,7 @@ internal static class LinkCommand
         name.Validators.Add(static result =>
         {
             foreach (var token in result.Tokens)
-                if (ClusterLink.CheckName(token.Value) is { Length: > 0 } error) result.AddError(error);
+                if (ClusterLink.ValidateName(token.Value) is { } error) result.AddError(error.Message);
         });
         return name;
     }

@@ -50,6 +50,7 @@ internal sealed class NodeOutbox
         var bytes = writer.ToArray();
         if (ActiveEndpoint?.Channel is not { } channel) return false;
         if (bytes.Length <= Chunks.MaxBytes) return channel.TrySend(new ClientRequests(bytes));
+        // Split a large batch, reserving no extra header bytes. Smaller messages may overtake its chunks.
         foreach (var chunk in Chunks.Split(++_lastTransferId, bytes, room: 0))
             if (!channel.TrySend(new ClientChunk(chunk) { MayBePassed = true })) return false;
         return true;

@@ -45,6 +45,18 @@ public readonly partial record struct ChangeOrigin
     public string Check() => Validate()?.Message ?? "";
 }
 
+public sealed partial class DynamoNode
+{
+    /// <summary>Stages a membership change; returns an error message, or "" on success.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string Stage(MembershipChange change, bool force) => StageChange(change, force)?.Message ?? "";
+
+    /// <summary>Commits a plan; returns an error message, or "" on success.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string Commit(MembershipPlan plan, Instant now, Effects effects) =>
+        CommitPlan(plan, now, effects)?.Message ?? "";
+}
+
 public sealed partial class Membership
 {
     /// <summary>Stages a change; returns an error message, or "" on success.</summary>

@@ -44,10 +44,6 @@ public sealed record ClusterLink(string Name, string ClusterId, ulong Id, string
             : Address.Length > MaxAddressBytes ? DynamoError.Invalid("The link's address is too long.")
             : null);
 
-    internal static string CheckName(string? name) => ValidateName(name)?.Message ?? "";
-
-    internal string Check() => Validate()?.Message ?? "";
-
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '-' or '_';
 
     internal void Write(WireWriter to)

@@ -43,10 +43,6 @@ internal static class LinkCompatibility
             ErrorCode.ClusterMismatch,
             $"{name} has {remotePartitions} partitions and this cluster {partitions}: the count is fixed when a cluster is created.");
 
-    /// <summary>Returns the message of <see cref="CheckPartitions"/>, or "".</summary>
-    public static string ComparePartitions(int partitions, string name, int remotePartitions) =>
-        CheckPartitions(partitions, name, remotePartitions)?.Message ?? "";
-
     /// <summary>Returns whether a bucket type is active.</summary>
     public static bool IsTypeActive(PropertyTable table, string type) =>
         type == TypedBucket.Default || table.Types.GetValueOrDefault(type) is { IsActive: true };

@@ -48,7 +48,7 @@ internal sealed class LinkWorker
     public LinkProgress? Progress => _link is null ? null : new LinkProgress(_link.Name)
     {
         Problem = _peers.Remote is not { } remote ? $"No node of {_link.Name} is responding."
-            : remote.Problem.Length > 0 ? remote.Problem
+            : remote.Error is { } error ? error.Message
             : _sender.Failure is { } failure ? $"{_link.Name} does not accept {failure}"
             : "",
         Keys = _sender.Count,
@@ -165,7 +165,7 @@ internal sealed class LinkWorker
     {
         if (_link is null || _view is not { } view)
             return "The cluster is not linked, or not every node knows of the latest change to the link.";
-        if (_peers.Remote is not { Problem.Length: 0 } remote) return Progress!.Problem;
+        if (_peers.Remote is not { Error: null } remote) return Progress!.Problem;
         if (view.Everybody.FirstOrDefault(node => !view.IsReachable(node)) is { IsNone: false } unreachable)
             return $"{unreachable} is unreachable, and may hold writes that no other node has.";
         if (!IsSettled(view)) return "A membership change is in progress.";
@@ -257,7 +257,7 @@ internal sealed class LinkWorker
             Unreachable = [.. status.Unreachable.Select(node => RemoteCluster.QualifiedNameOf(link, node))],
             ContextKeys = status.ContextKeys,
             IsOpen = obstacle is null,
-            Problem = (obstacle ?? LinkCompatibility.CheckProperties(view.Buckets, link.Name, buckets))?.Message ?? "",
+            Error = obstacle ?? LinkCompatibility.CheckProperties(view.Buckets, link.Name, buckets),
         };
         if (known?.ContextKeys.Span.SequenceEqual(status.ContextKeys.Span) != true)
             effects.Write(new WriteId(++_nextId), [RemoteContextKeys.Save(link, status.ContextKeys)]);

@@ -21,8 +21,8 @@ internal sealed record RemoteCluster(ClusterLink Link, Ring Ring, ulong RingDige
     /// <summary>Whether replication is running, for the buckets whose properties match.</summary>
     public bool IsOpen { get; init; }
 
-    /// <summary>The reason why some or all keys are not replicated, or "". A problem also suspends reaping.</summary>
-    public string Problem { get; init; } = "";
+    /// <summary>The reason why some or all keys are not replicated, or null. An error also suspends reaping.</summary>
+    public DynamoError? Error { get; init; }
 
     /// <summary>The keys that authenticate the remote cluster's contexts (<see cref="ContextCodec.Keys"/>).</summary>
     public ReadOnlyMemory<byte> ContextKeys { get; init; }
@@ -49,7 +49,7 @@ internal sealed record RemoteCluster(ClusterLink Link, Ring Ring, ulong RingDige
             && LinkCompatibility.IsTypeActive(Buckets, TypedBucket.TypeOf(DataBucket.WithoutMarker(bucket))));
 
     public bool Equals(RemoteCluster? other) => other is not null && Link == other.Link && RingDigest == other.RingDigest && IsStable == other.IsStable
-        && Problem == other.Problem && ContextKeys.Span.SequenceEqual(other.ContextKeys.Span) && Unreachable.SequenceEqual(other.Unreachable);
+        && Error == other.Error && ContextKeys.Span.SequenceEqual(other.ContextKeys.Span) && Unreachable.SequenceEqual(other.Unreachable);
 
     /// <inheritdoc/>
     public override int GetHashCode() => (int)RingDigest;

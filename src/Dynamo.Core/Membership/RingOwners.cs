@@ -6,11 +6,9 @@ namespace Dynamo.Core;
 /// <remarks>
 /// A node stores its settled ring next to the history and sends it to peers that may lack it, so a restart or a late
 /// join computes only the pending rings.
-/// <para>
-/// The snapshot is trusted without being recomputed: it is derived from the history that its digest identifies, and a
-/// malicious peer could equally forge commits. A checksum detects corruption. It never goes stale, because
-/// <see cref="Membership"/> rejects any history that changes a settled ring.
-/// </para>
+/// A received snapshot is not verified by recomputing it, because peers are already trusted to send the membership
+/// history from which it is derived. A checksum detects corruption. The snapshot never goes stale, because
+/// <see cref="Membership"/> rejects any history that changes a settled ring (one whose transfers have all finished).
 /// </remarks>
 public sealed class RingOwners
 {

@@ -2,10 +2,11 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-// Fields of membership, reaping, Merkle tree and dot request messages.
+// Encodes the messages for membership gossip, tombstone removal (reaping), Merkle trees and dot requests. Overloads
+// that take a WireWriter write a field; those of the same name that take a WireReader read it.
 public static partial class WireCodec
 {
-    // A node, a stamp and four digests.
+    // The smallest member status (Standing): a node name, a version number and four 8-byte digests.
     private const int MinStatusBytes = 2 + 1 + 32;
 
     private static void Membership(WireWriter to, MembershipState state)
@@ -34,13 +35,13 @@ public static partial class WireCodec
             history, standings.DrainToImmutable(), from.Bool(), from.Bool() ? RingOwners.Read(ref from) : null);
     }
 
-    // A key, n_val, the versions, an empty clock and no dots.
+    // The smallest ReapItem: a key, its ring position, n_val, the versions hash and two empty version vectors.
     private const int MinItemBytes = MinKeyBytes + 16 + 1 + 8 + 1 + 1;
     private const int MaxItems = 10_000;
 
     private static void Fence(WireWriter to, Fence fence)
     {
-        to.Fixed64(fence.Run);
+        to.Fixed64(fence.Run); // random id of the issuing process
         to.Number((ulong)fence.Number);
     }
 
@@ -54,14 +55,14 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 Partition(to, m.Partition);
                 Items(to, m.Items);
-                to.Number(m.Term);
+                to.Number(m.Term); // the removal is skipped if the owner's term has changed
                 to.Number(m.Number);
                 break;
-            case ReapedIs m:
+            case ReapedIs m: // announces the sequence number of a removal
                 Partition(to, m.Partition);
                 to.Number(m.Number);
                 break;
-            case ReapedAsk m:
+            case ReapedAsk m: // requests the sequence number of the latest removal
                 Id(to, m.Id);
                 Partition(to, m.Partition);
                 break;
@@ -88,9 +89,9 @@ public static partial class WireCodec
         {
             KeyWithPosition(to, item.Key);
             to.Count(item.NVal);
-            to.Fixed64(item.Versions);
+            to.Fixed64(item.Versions); // hash of the record's versions
             RecordCodec.Write(to, item.Clock);
-            RecordCodec.Write(to, item.Live);
+            RecordCodec.Write(to, item.Live); // dots of the siblings; empty for a deleted key
         }
     }
 
@@ -161,26 +162,26 @@ public static partial class WireCodec
     {
         switch (message)
         {
-            case VersionAsk m:
+            case VersionAsk m: // asks a replica to issue the dot for a write
                 Id(to, m.Id);
                 Partition(to, m.Partition);
                 KeyWithPosition(to, m.Key);
                 RecordCodec.Write(to, m.Context);
-                to.Signed(m.After);
+                to.Signed(m.After); // the new timestamp must exceed this one
                 OptionalSpan(to, m.Ttl);
                 to.Count(m.Bytes);
                 to.Bool(m.LastWriteWins);
-                to.Bool(m.Shows);
+                to.Bool(m.Shows); // whether to return the stored record
                 to.Bool(m.Update is not null);
                 if (m.Update is not null) RecordCodec.Write(to, m.Update);
                 break;
             case VersionReply m:
                 Id(to, m.Id);
                 to.Bool(m.Name is not null);
-                if (m.Name is { } name)
+                if (m.Name is { } name) // the new version's dot and timestamps
                 {
-                    RecordCodec.Write(to, VersionVector.Of(name.Claim));
-                    RecordCodec.Write(to, name.Replaced);
+                    RecordCodec.Write(to, VersionVector.Of(name.Claim)); // the counter range that ends in the dot
+                    RecordCodec.Write(to, name.Replaced); // the stored clock, under last-write-wins
                     to.Signed(name.Timestamp);
                     to.Signed(name.ExpiresAt);
                 }

@@ -365,7 +365,7 @@ public static partial class WireCodec
             if (Read(ref reader) is { } message) messages.Add(message);
         reader.End();
         error = reader.Error ?? "";
-        if (error.Length == 0) return true;
+        if (!reader.Failed) return true;
         messages.Clear();
         return false;
     }

@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 /// write only after the call returns, so continuing would read stale rows. Remaining inputs wait for the next call,
 /// which <see cref="Deadline"/> requests immediately.
 /// </remarks>
-public sealed class DynamoNode
+public sealed partial class DynamoNode
 {
     private readonly NodeMachines _machines;
     private readonly ClusterViewManager _viewManager;
@@ -147,19 +147,19 @@ public sealed class DynamoNode
         return id;
     }
 
-    /// <summary>Stages a membership change; returns an error message, or "" on success.</summary>
+    /// <summary>Stages a membership change; returns an error, or null on success.</summary>
     /// <param name="change">The change.</param>
     /// <param name="force">Whether to declare a removed or replaced node dead even if it is reachable.</param>
-    public string Stage(MembershipChange change, bool force) => _viewManager.Stage(change, force)?.Message ?? "";
+    internal DynamoError? StageChange(MembershipChange change, bool force) => _viewManager.Stage(change, force);
 
     /// <summary>Computes the effect of committing the staged changes.</summary>
     public MembershipPlan Plan() => _viewManager.Plan();
 
-    /// <summary>Commits a plan; returns an error message, or "" if the commit was made.</summary>
-    public string Commit(MembershipPlan plan, Instant now, Effects effects)
+    /// <summary>Commits a plan; returns an error, or null if the commit was made.</summary>
+    internal DynamoError? CommitPlan(MembershipPlan plan, Instant now, Effects effects)
     {
-        var error = $"The store of {Self} could not be read.";
-        Invoke(_ring, (_, _, e) => error = _viewManager.Commit(plan, e)?.Message ?? "", now, effects);
+        DynamoError? error = new(ErrorCode.Unavailable, $"The store of {Self} could not be read.");
+        Invoke(_ring, (_, _, e) => error = _viewManager.Commit(plan, e), now, effects);
         return error;
     }
 

@@ -16,7 +16,7 @@ internal enum PeerRejectionCode
 internal readonly record struct PeerRejection(PeerRejectionCode Code, string? HolderAddress = null)
 {
     /// <summary>The text for a peer whose settings match except for the cluster key.</summary>
-    public const string OtherKey = "its dynamo.cluster.key is another one";
+    public const string OtherKey = "its dynamo.cluster.key is different";
 
     /// <summary>The text for a peer that claims both the name and the address of another process.</summary>
     public const string NameAndAddressTaken = "another process has its name and that address";

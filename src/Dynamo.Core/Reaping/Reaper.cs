@@ -118,7 +118,7 @@ public sealed class Reaper : INodeMachine
         (_batch, _pendingReplicas) = (null, 0);
         if (_ownedPartitions.Count == 0 || !_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return;
         _reapsAll = _view.Rings?.AnyLink is not { } link
-            || (_view.RemoteCluster is { IsStable: true, Problem: "" } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
+            || (_view.RemoteCluster is { IsStable: true, Error: null } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
         if (!_reapsAll && !_view.Buckets.HasUnreplicatedBuckets) return;
         _batch = new ReapBatch(_view!, () => new RequestId(++_nextId));
         _pendingReplicas = Math.Min(MaxPartitionsPerRound, _ownedPartitions.Count);

@@ -87,7 +87,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         return name.Length <= MaxNameBytes;
     }
 
-    /// <summary>Attempts to create a key from an encoded bucket name, which may include a type.</summary>
+    /// <summary>Attempts to create a key in a bucket named as in <see cref="Bucket"/>, plain or typed.</summary>
     public static bool TryIn(string bucket, ReadOnlySpan<byte> name, out Key key) =>
         TypedBucket.IsTyped(bucket) || DataBucket.Is(bucket) ? TryRead(TypedBucket.Utf8(bucket), name, out key)
             : TryCreate(bucket, name, out key, out _);
@@ -233,7 +233,8 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     /// <summary>The offset of the path within the name of a CRDT key.</summary>
     internal int PathOffset => LengthBytes + UserNameLength(_name);
 
-    /// <summary>A stable hash that, unlike <see cref="Position"/>, differs between the rows of a CRDT.</summary>
+    /// <summary>A 64-bit hash of the key for hash tables and Merkle trees, equal in every process.</summary>
+    /// <remarks>A CRDT is stored as many rows that share one ring position; this hash differs between them.</remarks>
     public ulong Spread => IsData
         ? VersionsHash.Mix((ulong)Position.Value ^ StableHash.Of(_name)) : (ulong)Position.Value;
 
@@ -303,7 +304,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
             : new Key(bucket.Text, bucket.Utf8, name.ToArray());
     }
 
-    // Formats a CRDT key with its path, such as "carts/alice: map/set tags/new".
+    // Formats the key of one CRDT row as "bucket/key: path". The path locates a field or element inside the CRDT.
     private string Describe() => $"{ToPlain()}{(DataPath.TryRead(Path, out var path) ? $": {path}" : "")}";
 
     private Key ToData()

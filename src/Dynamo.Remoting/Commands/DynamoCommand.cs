@@ -20,9 +20,8 @@ public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeed
     /// </remarks>
     public object? Tag { get; init; }
 
-    /// <summary>
-    /// The reason why this command must not be executed, set on a copy of which only the key and tag were transmitted.
-    /// </summary>
+    /// <summary>The error to reply with instead of executing the command, or null.</summary>
+    /// <remarks>A remote command that is invalid or too large arrives as only its key, tag and this error.</remarks>
     internal Outcome? Rejection { get; init; }
 
     /// <summary>The largest serialized reply that the remote sender can receive; null for a local command.</summary>

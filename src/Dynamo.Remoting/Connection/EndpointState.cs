@@ -36,9 +36,6 @@ internal sealed class EndpointState(Contact contact, Address address)
     /// <summary>The last attempt's error, or null if it succeeded.</summary>
     public DialException? LastFailure { get; set; }
 
-    /// <summary>The message of <see cref="LastFailure"/>; empty if there is none.</summary>
-    public string LastError => LastFailure?.Message ?? "";
-
     /// <summary>The time of the oldest unanswered ring request; null if there is none.</summary>
     public Instant? AwaitingResponseSince { get; set; }
 }

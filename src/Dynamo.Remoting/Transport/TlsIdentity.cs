@@ -56,7 +56,7 @@ internal sealed class TlsIdentity
         if (_file is null || !_checkLock.TryEnter()) return null;
         try
         {
-            return _file.Check() is { } fault ? new CertificateRead(_file.Path, fault) : null;
+            return _file.Poll(out var error) ? new CertificateRead(_file.Path, error ?? "") : null;
         }
         finally
         {

@@ -4,8 +4,9 @@ using Dynamo.Core;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Figure 6: the share of unbalanced nodes per half hour, as load varies from 1/8 of its peak.</summary>
+/// <summary>Reproduces Figure 6 of the paper: the fraction of nodes whose load is far from the mean.</summary>
 /// <remarks>
+/// It simulates a day in 30-minute windows, during which the request rate varies between its peak and 1/8 of it.
 /// A request counts at each of the first N nodes of its key's preference list. The same requests are counted under this
 /// system's placement (strategy 3) and under the paper's original random tokens (strategy 1). At low load fewer keys
 /// are requested, so the popular ones weigh more.
