@@ -98,7 +98,7 @@ public sealed record SimulationEnvironment
     public int Slowness { get; init; } = 1;
 
     /// <summary>The recurring faults, each with its mean interval.</summary>
-    public ImmutableArray<(FaultKind Kind, TimeSpan AddFault)> Faults { get; init; } = [];
+    public ImmutableArray<(FaultKind Kind, TimeSpan Every)> Faults { get; init; } = [];
 
     /// <summary>
     /// The maximum pause of a node, which clients then avoid; zero for pauses of a few seconds that clients wait out.
