@@ -4,6 +4,7 @@ namespace Dynamo.Simulation;
 
 /// <summary>A category of faults, whose parameters are generated from the seed.</summary>
 [Flags]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Trouble
 {
     /// <summary>None.</summary>

@@ -3,6 +3,7 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 /// <summary>Measures a store's disk usage and free space.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DiskSpace
 {
     /// <summary>Returns the bytes available to this process on a directory's disk, or null if unknown.</summary>

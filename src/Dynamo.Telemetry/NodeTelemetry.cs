@@ -15,6 +15,7 @@ namespace Dynamo.Telemetry;
 /// </code>
 /// Both runtimes use this class. All members are thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeTelemetry : IDisposable
 {
     private static readonly TimeSpan ReadingLifetime = TimeSpan.FromMilliseconds(250);

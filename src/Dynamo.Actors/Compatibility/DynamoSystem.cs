@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Dynamo.Actors;
 
 public sealed partial class DynamoSystem

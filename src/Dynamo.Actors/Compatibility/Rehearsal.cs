@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Dynamo.Core;
 
 namespace Dynamo.Actors;

@@ -10,6 +10,7 @@ namespace Dynamo.Actors;
 /// <summary>The serializer for messages between nodes.</summary>
 /// <remarks>Manifests are single letters that must never be reused. F, P, M and S are reserved by earlier releases.</remarks>
 /// <param name="system">The actor system.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>The Akka serializer id, which must never change.</summary>
@@ -62,6 +63,7 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
 
 /// <summary>Akka.Cluster's serializer, restricted to reject remote Leave, Down and router messages.</summary>
 /// <param name="system">The actor system.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaClusterMessages(ExtendedActorSystem system) : ClusterMessageSerializer(system)
 {
     private static readonly string[] RejectedManifests =

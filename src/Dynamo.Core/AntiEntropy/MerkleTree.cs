@@ -15,6 +15,7 @@ namespace Dynamo.Core;
 /// exchanges. Leaves are allocated lazily in rows of sixteen, so a small partition costs a few kilobytes.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7. Differs: sums in place of hashes of hashes.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MerkleTree
 {
     /// <summary>The number of children per inner node.</summary>
@@ -88,6 +89,7 @@ public sealed class MerkleTree
 /// It covers the clock and the siblings' dots and expiry times. A dot identifies its value, so values are not read.
 /// The collision probability is 2^-64.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class VersionsHash
 {
     /// <summary>Returns the hash of a record's versions, or 0 if its clock is empty.</summary>

@@ -18,6 +18,7 @@ namespace Dynamo.Core;
 /// The callback <paramref name="seen"/> receives each row that a build scans.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicaTrees(
     PartitionId partition, INodeStore store, NodeSettings settings, Action<Key, Record, Instant> seen)
 {

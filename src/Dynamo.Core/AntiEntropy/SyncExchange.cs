@@ -299,6 +299,7 @@ internal sealed class SyncExchange
 }
 
 /// <summary>The result of an anti-entropy exchange.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SyncEnd
 {
     /// <summary>Every difference was processed.</summary>

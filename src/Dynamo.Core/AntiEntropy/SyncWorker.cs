@@ -7,6 +7,7 @@ namespace Dynamo.Core;
 /// It repairs replicas that missed writes or lost rows, without depending on client reads.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SyncWorker : INodeMachine
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
@@ -291,6 +292,7 @@ public sealed class SyncWorker : INodeMachine
 }
 
 /// <summary>A node's anti-entropy statistics since startup.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SyncProgress
 {
     /// <summary>The number of replica pairs that a round compares.</summary>

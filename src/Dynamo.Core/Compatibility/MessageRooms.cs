@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Dynamo.Core;
 
 /// <summary>The routing of messages to state machines.</summary>

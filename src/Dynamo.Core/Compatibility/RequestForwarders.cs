@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Dynamo.Core;
 
 public sealed partial record BucketProperties

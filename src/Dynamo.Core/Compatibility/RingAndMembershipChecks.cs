@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
-
 namespace Dynamo.Core;
 
 // Released checks that report errors as strings. Each forwards to a check that returns a DynamoError.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Runtime.Serialization;
 using System.Text;
 using System.Text.Json.Serialization;
@@ -77,6 +76,7 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
 /// The <see cref="Found"/> or <see cref="NotFound"/> to return if the owners agree, or null if the values exceed the
 /// requested size.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnerRead(ReadQuorum Quorum, ulong Versions, Outcome? Shown) : Outcome
 {
     public override bool IsSuccess => true;

@@ -20,6 +20,7 @@ public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest;
 /// <param name="RingVersion">The version of the client's settled ring; 0 for the bootstrap ring.</param>
 /// <param name="ShowUpTo">The size limit in bytes for all values. Above it, only a version hash is returned.</param>
 /// <param name="Options">Overrides of the bucket's properties, applied to the quorum in the response.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnerReadRequest(Key Key, ulong RingVersion, int ShowUpTo, GetOptions Options) : ClientRequest;
 
 /// <summary>A request to write a value.</summary>

@@ -199,6 +199,7 @@ public enum DataKind : byte
 }
 
 /// <summary>Riak's names for the values of <see cref="DataKind"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class DataKinds
 {
     private static readonly string[] Names = ["", "counter", "set", "register", "flag", "map", "hll", "gset"];

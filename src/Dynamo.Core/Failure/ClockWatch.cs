@@ -12,6 +12,7 @@ namespace Dynamo.Core;
 /// Without such a majority, as with two nodes, only the difference is reported. Nodes track their system clocks slowly,
 /// so a sample stays valid while its member is unreachable. Responses also give round-trip times (<see cref="Ways"/>).
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClockWatch
 {
     private const int RequiredLevel = 3;
@@ -166,6 +167,7 @@ public sealed class ClockWatch
 /// </param>
 /// <param name="IsWrong">Whether a majority agrees on a different time, so that the node rejects requests.</param>
 /// <param name="Doubt">A message that describes the skewed clocks, or "" if there are none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClockVerdict(bool IsTrusted, bool IsWrong, string Doubt)
 {
     /// <summary>The verdict when no skew is known.</summary>

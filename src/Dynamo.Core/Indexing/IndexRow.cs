@@ -12,6 +12,7 @@ public readonly record struct IndexedTerm(string Field, byte[] Term, long Ends)
 }
 
 /// <summary>A position in a secondary index, ordered by the bytes of the term and then of the key's name.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemory<byte> Name) : IComparable<IndexPlace>
 {
     /// <inheritdoc/>
@@ -36,6 +37,7 @@ public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemo
 /// what a get would return.
 /// </param>
 /// <param name="Ends">The expiry time; see <see cref="IndexedTerm.Ends"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct IndexRow(IndexPlace Place, PartitionId Partition, ulong Versions, long Ends)
 {
     /// <summary>The <see cref="Versions"/> of a live set or map, which has no single record to digest.</summary>
@@ -47,6 +49,7 @@ public readonly record struct IndexRow(IndexPlace Place, PartitionId Partition, 
 /// <param name="Field">The field.</param>
 /// <param name="From">The inclusive lower bound, encoded by <see cref="IndexField"/>.</param>
 /// <param name="To">The inclusive upper bound, encoded likewise.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IndexRange(string Bucket, string Field, ReadOnlyMemory<byte> From, ReadOnlyMemory<byte> To)
 {
     /// <summary>The position after which to resume, or null for the first page.</summary>
@@ -65,6 +68,7 @@ public sealed record IndexRange(string Bucket, string Field, ReadOnlyMemory<byte
 }
 
 /// <summary>Derives index rows from records, in the same way for every storage engine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class IndexRows
 {
     private const int ScanBatchSize = 256;

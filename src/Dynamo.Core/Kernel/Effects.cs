@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 /// results, such as a completed write. A message that depends on a write is emitted only from <c>OnWritten</c>, so the
 /// host cannot acknowledge too early.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Effects
 {
     // Cached, because every replica read and write emits one.
@@ -48,6 +49,7 @@ public sealed class Effects
 }
 
 /// <summary>An action that a state machine requests from its host.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record Effect
 {
     private Effect()
@@ -75,6 +77,7 @@ public abstract record Effect
 }
 
 /// <summary>The id of a request, assigned by the node that received it and unique until it restarts.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RequestId(ulong Value)
 {
     /// <summary>The bit set in the ids of hinted handoff, so that responses are routed back to it.</summary>
@@ -97,10 +100,12 @@ public readonly record struct RequestId(ulong Value)
 }
 
 /// <summary>The id of a pending store write, unique within its state machine.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteId(ulong Value);
 
 /// <summary>The result of a store write.</summary>
 /// <param name="Error">Null if the write is durable; otherwise an error message, and nothing was applied.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteResult(string? Error)
 {
     /// <summary>The result of a write that is durable, to the extent that the storage engine guarantees.</summary>

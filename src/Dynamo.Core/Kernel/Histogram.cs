@@ -7,6 +7,7 @@ namespace Dynamo.Core;
 /// There is one more bucket than there are bounds; the last one counts the values above all bounds. Recording is a
 /// binary search and allocates nothing. Not thread-safe.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Histogram
 {
     private readonly ImmutableArray<double> _bounds;
@@ -55,6 +56,7 @@ public sealed class Histogram
 /// <param name="Bounds">The upper bounds of the buckets, increasing.</param>
 /// <param name="Counts">The count of each bucket, with an extra last one for values above all bounds.</param>
 /// <param name="Sum">The sum of all values.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HistogramSnapshot(ImmutableArray<double> Bounds, ImmutableArray<long> Counts, double Sum)
 {
     /// <summary>The number of values.</summary>

@@ -1,6 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>An event in a state machine, reported for metrics, logs and traces.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record Observation
 {
     private Observation()
@@ -121,6 +122,7 @@ public abstract record Observation
 }
 
 /// <summary>The stage at which load is shed.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ShedPlace
 {
     /// <summary>Admission control for client requests, before any processing.</summary>
@@ -139,11 +141,13 @@ public enum ShedPlace
 /// <param name="W">The write quorum; 0 if the request does not write.</param>
 /// <param name="Asked">The number of nodes that were sent a read or write, including this one.</param>
 /// <param name="Forwarded">The number of coordinators that the write was forwarded to; 0 if local.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RequestTally(int N, int R, int W, int Asked, int Forwarded);
 
 /// <summary>The arrival time of a request at the node, and whether it is traced.</summary>
 /// <param name="At">The time at which it arrived, before any queueing.</param>
 /// <param name="IsTraced">Whether to emit an observation for each replica's response.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Arrival(Instant At, bool IsTraced)
 {
     /// <summary>Whether it has already passed admission control; see <see cref="Coordinator.DoorLimit"/>.</summary>

@@ -4,6 +4,7 @@ namespace Dynamo.Core;
 
 /// <summary>Histograms of client requests: latency by operation and outcome, value size and sibling count.</summary>
 /// <remarks>A combination of operation and outcome is reported only after it has occurred.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RequestHistograms
 {
     // With so few interned strings, a linear search is faster than a dictionary and allocates nothing.
@@ -58,9 +59,11 @@ public sealed class RequestHistograms
 /// <param name="Operation">"get", "put", "delete", "increment", "list", "find" or "owner_get".</param>
 /// <param name="Outcome">One of <see cref="OutcomeNames.All"/>.</param>
 /// <param name="Seconds">The latencies, in seconds.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestTimes(string Operation, string Outcome, HistogramSnapshot Seconds);
 
 /// <summary>The names of request outcomes, for metric labels and traces.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class OutcomeNames
 {
     /// <summary>All names, in a fixed order.</summary>

@@ -13,6 +13,7 @@ public sealed record BucketType(string Name, BucketProperties Properties, bool I
 /// Types are gossiped and stored as bucket properties, under the names defined by <see cref="TypedBucket"/>.
 /// Activation is a separate entry, so that a concurrent change to the type's properties cannot undo it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class BucketTypes
 {
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that introduced bucket types.</summary>

@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 /// Only failure detection uses it, so no request waits for it and no seed node is special. A node joins any island
 /// that it sees; if there is none, the reachable member with the lowest name forms one.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterFormation
 {
     /// <summary>The time a node waits for unreachable peers before it forms an Akka cluster without them.</summary>

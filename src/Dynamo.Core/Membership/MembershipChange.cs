@@ -206,6 +206,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
 /// <param name="Node">The node on which the change was staged.</param>
 /// <param name="By">The requester: 0..256 bytes of UTF-8 without control characters, since terminals print it.</param>
 /// <param name="At">That node's time, 0 or more. Clocks disagree, so never order changes by it.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly partial record struct ChangeOrigin(NodeId Node, string By, Instant At)
 {
     /// <summary>The maximum length of a string in a change, in UTF-8 bytes.</summary>

@@ -260,6 +260,7 @@ internal static class PlanDetails
 }
 
 /// <summary>A node's role in a plan.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PlannedState
 {
     /// <summary>The node remains a member.</summary>
@@ -286,6 +287,7 @@ public enum PlannedState
 /// <param name="State">Its role in the change.</param>
 /// <param name="Before">Partitions it owns now.</param>
 /// <param name="After">Partitions it will own.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlannedNode(
     NodeId Node, string Zone, int WeightBefore, int WeightAfter, PlannedState State, int Before, int After);
 
@@ -293,6 +295,7 @@ public sealed record PlannedNode(
 /// <param name="Partition">The partition.</param>
 /// <param name="From">Its owner now.</param>
 /// <param name="To">Its owner after.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnerMove(PartitionId Partition, NodeId From, NodeId To);
 
 /// <summary>The transfer of one partition replica to a node.</summary>
@@ -300,6 +303,7 @@ public sealed record OwnerMove(PartitionId Partition, NodeId From, NodeId To);
 /// <param name="From">The source, preferably a node that loses it; <c>default</c> if all holders are dead.</param>
 /// <param name="To">The receiving node.</param>
 /// <param name="Size">The estimated size, or null if unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaMove(PartitionId Partition, NodeId From, NodeId To, PartitionSize? Size)
 {
     /// <summary>Returns the total size of the transfers, or null if any size is unknown.</summary>

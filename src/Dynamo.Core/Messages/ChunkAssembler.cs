@@ -13,6 +13,7 @@ namespace Dynamo.Core;
 /// <param name="maxBytes">The maximum size of one transfer.</param>
 /// <param name="maxTotalBytes">The maximum number of bytes buffered for all senders.</param>
 /// <param name="patience">The timeout for the next chunk of a transfer.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalBytes, TimeSpan patience)
     where TSender : notnull
 {
@@ -103,6 +104,7 @@ public sealed partial class ChunkAssembler<TSender>(int maxBytes, long maxTotalB
 }
 
 /// <summary>The splitting of large payloads into chunks for a <see cref="ChunkAssembler{TSender}"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Chunks
 {
     /// <summary>The maximum size of a chunk with its header, so that heartbeats are not delayed for long.</summary>

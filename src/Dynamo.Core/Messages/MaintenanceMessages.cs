@@ -5,6 +5,7 @@ namespace Dynamo.Core;
 /// <summary>A digest of the sender's membership state [section 4.8.1]. If it matches, no state is sent.</summary>
 /// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
 /// <param name="Digest">A hash of the membership history and of every member's status.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipDigest(string ClusterId, ulong Digest) : Message;
 
 /// <summary>The sender's full membership state, for the receiver to merge.</summary>
@@ -15,25 +16,31 @@ public sealed record MembershipDigest(string ClusterId, ulong Digest) : Message;
 /// The owners of the sender's settled ring, which saves the receiver from computing every earlier ring. Null for the
 /// initial ring, or if the receiver is known to have it.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipState(
     MembershipHistory History, ImmutableArray<Standing> Standings, bool WantsReply, RingOwners? Settled = null) : Message;
 
 /// <summary>A node-local notification that this node has received every partition that a ring assigns it.</summary>
 /// <param name="Digest">The ring's <see cref="RingVersion.Digest"/>.</param>
 /// <param name="NVals">The n_vals whose replicas were transferred.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GainsHeld(ulong Digest, NValSet NVals) : Message;
 
 /// <summary>A node-local notification that this node's store has finished refilling from the other owners.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoreFilled : Message;
 
 /// <summary>A node-local notification that all requests begun before a member status update have ended.</summary>
 /// <param name="Stamp">The stamp of that update of this node's status.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RequestsEnded(ulong Stamp) : Message;
 
 /// <summary>A node-local request to drop a partition's rows, which its current owners now have.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DropRows(PartitionId Partition) : Message;
 
 /// <summary>The status of a replica's response to a Merkle tree request.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum TreeStatus
 {
     /// <summary>The response contains the requested data.</summary>
@@ -55,12 +62,14 @@ public enum TreeStatus
 /// <param name="NVal">The n_val, which selects one of the partition's trees.</param>
 /// <param name="Level">The tree nodes' level: 0 for the root, and less than <see cref="MerkleTree.Levels"/>.</param>
 /// <param name="Nodes">The indexes of the tree nodes within that level.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TreeGet(RequestId Id, PartitionId Partition, int NVal, int Level, ImmutableArray<int> Nodes) : Message;
 
 /// <summary>The response to <see cref="TreeGet"/>.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="Status">Ready, Building or Failed.</param>
 /// <param name="Hashes">Sixteen hashes per requested node, in request order. Empty unless Ready.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TreeGetReply(RequestId Id, TreeStatus Status, ImmutableArray<ulong> Hashes) : Message
 {
     /// <inheritdoc cref="ReplicaGetReply.IsUnfilled"/>
@@ -74,6 +83,7 @@ public sealed record TreeGetReply(RequestId Id, TreeStatus Status, ImmutableArra
 /// <param name="Leaves">The indexes of the leaves.</param>
 /// <param name="After">The last key of the previous page, or null for the first page.</param>
 /// <param name="Limit">The maximum number of entries, 1..<see cref="ReplicaTrees.MaxPage"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeafGet(
     RequestId Id, PartitionId Partition, int NVal, ImmutableArray<int> Leaves, Key? After, int Limit) : Message;
 
@@ -82,15 +92,19 @@ public sealed record LeafGet(
 /// <param name="Status">Ready, Busy or Failed.</param>
 /// <param name="Entries">The keys; empty unless Ready.</param>
 /// <param name="Last">Whether this is the last page.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeafGetReply(RequestId Id, TreeStatus Status, ImmutableArray<LeafEntry> Entries, bool Last) : Message;
 
 /// <summary>A key in a Merkle tree leaf, with the <see cref="VersionsHash"/> of its record.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeafEntry(Key Key, ulong Versions);
 
 /// <summary>A request to rebuild a partition's Merkle trees, which are suspected not to match its rows.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record TreeDoubt(PartitionId Partition) : Message;
 
 /// <summary>The stages of the protocol that confirms that no node holds anything older than a record.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReapStage
 {
     /// <summary>Each owner confirms that it durably holds exactly this record.</summary>
@@ -124,6 +138,7 @@ public enum ReapStage
 /// <param name="Versions">The <see cref="VersionsHash"/> of the record.</param>
 /// <param name="Clock">The record's clock.</param>
 /// <param name="Live">The dots of its siblings, or empty if the key is deleted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapItem(Key Key, int NVal, ulong Versions, VersionVector Clock, VersionVector Live)
 {
     /// <summary>Returns whether <paramref name="record"/> holds a value that this item supersedes.</summary>
@@ -140,6 +155,7 @@ public sealed record ReapItem(Key Key, int NVal, ulong Versions, VersionVector C
 /// <param name="Stage">The stage.</param>
 /// <param name="Partition">The partition of the items.</param>
 /// <param name="Items">The records to reap. Empty for <see cref="ReapStage.Fence"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapAsk(RequestId Id, ReapStage Stage, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message
 {
     /// <summary>Returns a response, with no run id, that vetoes the keys matching <paramref name="isBusy"/>.</summary>
@@ -160,18 +176,23 @@ public sealed record ReapAsk(RequestId Id, ReapStage Stage, PartitionId Partitio
 /// At Verify, the <see cref="ReapMark.Term"/>. Otherwise 0.
 /// </param>
 /// <param name="No">The indexes of the items that the responder vetoes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapReply(RequestId Id, ulong Run, long Number, ImmutableArray<int> No) : Message;
 
 /// <summary>An announcement of the sender's current fencing token.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record FenceIs(Fence Fence) : Message;
 
 /// <summary>A node-local request for a replica's records that are ready to be reaped.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapCandidates(RequestId Id, PartitionId Partition) : Message;
 
 /// <summary>The node-local response to <see cref="ReapCandidates"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapCandidatesReply(RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message;
 
 /// <summary>A node-local request that anti-entropy repair keys on which two replicas differ.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SyncKeys(SyncPair Pair, ImmutableArray<Key> Keys) : Message;
 
 /// <summary>A request that an owner remove records or prune their clocks (<see cref="ReapStage.Remove"/>).</summary>
@@ -180,20 +201,25 @@ public sealed record SyncKeys(SyncPair Pair, ImmutableArray<Key> Keys) : Message
 /// <param name="Items">The records to reap.</param>
 /// <param name="Term">The owner's <see cref="ReapMark.Term"/> at Verify. If it has changed, nothing is removed.</param>
 /// <param name="Number">The removal's sequence number.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapRemove(
     RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items, ulong Term, ulong Number) : Message;
 
 /// <summary>A one-way announcement of a removal's sequence number, used to recognize backups that predate it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapedIs(PartitionId Partition, ulong Number) : Message;
 
 /// <summary>A restoring node's request for the latest removal in a partition that the receiver knows of.</summary>
 /// <remarks>By responding, the receiver promises not to execute any removal that was agreed on earlier.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapedAsk(RequestId Id, PartitionId Partition) : Message;
 
 /// <summary>The responder's <see cref="ReapMark.Reaped"/>, sent once its promise is durable.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReapedReply(RequestId Id, ulong Reaped) : Message;
 
 /// <summary>A request for the highest dot that another owner has seen from one of the sender's generations.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseAsk(RequestId Id, PartitionId Partition, ulong Generation) : Message;
 
 /// <summary>The response to <see cref="LeaseAsk"/>.</summary>
@@ -201,12 +227,15 @@ public sealed record LeaseAsk(RequestId Id, PartitionId Partition, ulong Generat
 /// <param name="Partition">The partition, which routes the response to the requesting replica.</param>
 /// <param name="Highest">The highest counter seen, or 0.</param>
 /// <param name="HasLooked">Whether the responder has scanned all its rows since startup and is not refilling.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseReply(RequestId Id, PartitionId Partition, ulong Highest, bool HasLooked) : Message;
 
 /// <summary>A request for a node's current time, which carries the sender's. It is used to detect clock skew.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClockAsk(Instant At) : Message;
 
 /// <summary>The response to <see cref="ClockAsk"/>.</summary>
 /// <param name="Asked">The requester's time, echoed from the request.</param>
 /// <param name="Shown">The responder's time when the request arrived.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClockIs(Instant Asked, Instant Shown) : Message;

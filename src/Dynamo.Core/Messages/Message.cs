@@ -4,6 +4,7 @@ namespace Dynamo.Core;
 
 /// <summary>A message between nodes. The set of subtypes is closed, and <c>MessageTable</c> describes each.</summary>
 /// <remarks>State machines must tolerate lost, delayed, duplicated and reordered messages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record Message
 {
     private protected Message()
@@ -12,6 +13,7 @@ public abstract record Message
 }
 
 /// <summary>A request for a replica's record of a key.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaGet(RequestId Id, PartitionId Partition, Key Key) : Message
 {
     /// <summary>
@@ -22,6 +24,7 @@ public sealed record ReplicaGet(RequestId Id, PartitionId Partition, Key Key) : 
 }
 
 /// <summary>The response to <see cref="ReplicaGet"/>. The record is empty unless the status is Found.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaGetReply(RequestId Id, StoreReadStatus Status, Record Record) : Message
 {
     /// <summary>
@@ -32,12 +35,14 @@ public sealed record ReplicaGetReply(RequestId Id, StoreReadStatus Status, Recor
 }
 
 /// <summary>A digest read: a request for a hash of a key's versions instead of its record.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaDigest(RequestId Id, PartitionId Partition, Key Key) : Message;
 
 /// <summary>The response to <see cref="ReplicaDigest"/>.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="Status">The result of the read.</param>
 /// <param name="Digest">The record's <see cref="RecordCodec.DigestOf(Core.Record)"/>, or 0 if none was found.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaDigestReply(RequestId Id, StoreReadStatus Status, ulong Digest) : Message;
 
 /// <summary>A node-local request that the coordinator's replica issue a dot for a write and store it.</summary>
@@ -52,6 +57,7 @@ public sealed record ReplicaDigestReply(RequestId Id, StoreReadStatus Status, ul
 /// <param name="Increment">
 /// The amount to add to a counter, or null for a put or delete. If set, the replica computes the value to write.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CoordinateWrite(
     RequestId Id, PartitionId Partition, Key Key, VersionVector Context, Value? Value, bool LastWriteWins, NodeId IntendedFor,
     long After = 0, long? Increment = null) : Message
@@ -74,11 +80,13 @@ public sealed record CoordinateWrite(
 /// Whether the write reached the store before it failed. A failing disk may persist a write that it reports as failed.
 /// </param>
 /// <param name="Copy">The state of the local copy. Unless it is Durable, another response follows.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CoordinateWriteReply(
     RequestId Id, Record Record, VersionVector Written, WriteRefusal Refusal, string Reason, bool WasHandedOver = false,
     CopyState Copy = CopyState.Durable) : Message;
 
 /// <summary>The durability of the coordinator's local copy of a write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CopyState
 {
     /// <summary>Not on disk yet. It counts towards no quorum, but the record may be replicated.</summary>
@@ -92,6 +100,7 @@ public enum CopyState
 }
 
 /// <summary>The reason why a replica rejected a write.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum WriteRefusal
 {
     /// <summary>The write was accepted.</summary>
@@ -126,6 +135,7 @@ public enum WriteRefusal
 }
 
 /// <summary>The reason for sending a record to a replica.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum PutReason
 {
     /// <summary>A client's put or delete.</summary>
@@ -149,6 +159,7 @@ public enum PutReason
 /// <param name="IntendedFor">The owner to store a hint for, or <c>default</c> if the receiver is the owner.</param>
 /// <param name="Reason">The reason for sending it.</param>
 /// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaPut(
     RequestId Id, PartitionId Partition, Key Key, Record Record, NodeId IntendedFor, PutReason Reason,
     Fence Fence = default) : Message, IFencedWrite
@@ -163,6 +174,7 @@ public sealed record ReplicaPut(
 /// <param name="Durable">Whether the merged record is durable. If it is only buffered, another reply follows.</param>
 /// <param name="Refusal">The reason for rejecting the write, or None.</param>
 /// <param name="IntendedFor">Echoed from the request, since one node may store hints for several owners.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaPutReply(RequestId Id, bool Durable, WriteRefusal Refusal, NodeId IntendedFor) : Message;
 
 /// <summary>A put or delete that is forwarded to a node that can coordinate it.</summary>
@@ -170,6 +182,7 @@ public sealed record ReplicaPutReply(RequestId Id, bool Durable, WriteRefusal Re
 /// <param name="Request">The request. Both nodes decode its context.</param>
 /// <param name="Remaining">The time left until the client's deadline.</param>
 /// <param name="Fence">The receiver's fencing token, which the sender's <see cref="FenceGate"/> fills in.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remaining, Fence Fence = default)
     : Message, IFencedWrite
 {
@@ -192,38 +205,47 @@ public sealed record ForwardPut(RequestId Id, PutRequest Request, TimeSpan Remai
 /// <param name="Ticket">The ticket that the receiver issued, or 0 to request one.</param>
 /// <param name="Request">The increment.</param>
 /// <param name="Remaining">The time left until the client's deadline.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardIncrement(RequestId Id, ulong Ticket, IncrementRequest Request, TimeSpan Remaining) : Message;
 
 /// <summary>A single-use ticket, never 0, that permits a node to forward an increment.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IncrementTicket(RequestId Id, ulong Ticket) : Message;
 
 /// <summary>Confirmation that a forwarded put is being coordinated, so no other node needs to be tried.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardAccepted(RequestId Id) : Message;
 
 /// <summary>The outcome of a forwarded put.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardReply(RequestId Id, Outcome Outcome) : Message;
 
 /// <summary>A liveness probe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Ping(ulong Number) : Message;
 
 /// <summary>The response to <see cref="Ping"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Pong(ulong Number) : Message;
 
 /// <summary>A digest of the sender's gossiped cluster state [section 4.8.1].</summary>
 /// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
 /// <param name="Digest">A hash of the state. If the receiver's is equal, no state is sent.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipDigest(string ClusterId, ulong Digest) : Message;
 
 /// <summary>Digests of the sender's bucket properties, for nodes that compare them part by part.</summary>
 /// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
 /// <param name="Digests">Either one overall digest or one per part (see <see cref="Gossip"/>).</param>
 /// <param name="WantsReply">Whether the receiver should send its digests. An overall digest implies this.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PropertyDigests(string ClusterId, ImmutableArray<ulong> Digests, bool WantsReply) : Message;
 
 /// <summary>All or part of the sender's cluster state, for the receiver to merge.</summary>
 /// <param name="ClusterId">The sender's cluster id. Messages from other clusters are rejected.</param>
 /// <param name="Properties">The latest properties of each bucket.</param>
 /// <param name="WantsReply">Whether the receiver should send its state in return.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GossipState(
     string ClusterId, ImmutableSortedDictionary<string, PropertyEntry> Properties, bool WantsReply) : Message;
 
@@ -232,6 +254,7 @@ public sealed record GossipState(
 /// <param name="Partitions">The partitions to list, in order.</param>
 /// <param name="Bucket">The bucket whose keys to list, or null to list buckets.</param>
 /// <param name="After">The cursor in the first partition, or null to start at its beginning.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ListPage(
     RequestId Id, ImmutableArray<PartitionId> Partitions, string? Bucket, Key? After) : Message;
 
@@ -241,6 +264,7 @@ public sealed record ListPage(
 /// <param name="Rest">The unfinished partitions, starting with the current one. Empty after the last page.</param>
 /// <param name="After">The cursor for the next page.</param>
 /// <param name="Failed">Whether the store could not be read.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ListPageReply(
     RequestId Id, ImmutableArray<Key> Keys, ImmutableArray<PartitionId> Rest, Key? After, bool Failed) : Message
 {
@@ -259,6 +283,7 @@ public sealed record ListPageReply(
 /// <param name="Key">The key.</param>
 /// <param name="Context">The causal context, which covers the siblings to replace.</param>
 /// <param name="After">A timestamp that the new version's must exceed.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record VersionAsk(RequestId Id, PartitionId Partition, Key Key, VersionVector Context, long After) : Message
 {
     /// <summary>The lowest protocol level (<see cref="FormatLevel"/>) that supports this message.</summary>
@@ -286,6 +311,7 @@ public sealed record VersionAsk(RequestId Id, PartitionId Partition, Key Key, Ve
 /// <param name="Record">For a CRDT, the rows to write. Otherwise the stored record if requested, or empty.</param>
 /// <param name="Refusal">The reason for rejecting the write, or None.</param>
 /// <param name="Reason">The error message, or "" if the write was accepted.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record VersionReply(RequestId Id, VersionName? Name, Record Record, WriteRefusal Refusal, string Reason) : Message;
 
 /// <summary>The identity and metadata of a new version: everything except its value.</summary>
@@ -293,6 +319,7 @@ public sealed record VersionReply(RequestId Id, VersionName? Name, Record Record
 /// <param name="Replaced">The stored clock if the last write wins. It is added to the client's context.</param>
 /// <param name="Timestamp">The timestamp, which exceeds those of all siblings that the replica held.</param>
 /// <param name="ExpiresAt">The expiry time in microseconds since the Unix epoch, or 0 for never.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record VersionName(DotRange Claim, VersionVector Replaced, long Timestamp, long ExpiresAt)
 {
     /// <summary>The version's dot.</summary>

@@ -20,6 +20,7 @@ namespace Dynamo.Core;
 /// A new message needs an entry in <see cref="MessageTable"/> and a case in <c>Write</c> and in <c>Read</c>.
 /// A new field needs a <see cref="FormatLevel"/>. Do not change <see cref="Version"/>: nodes reject any other.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class WireCodec
 {
     /// <summary>Appends a message.</summary>

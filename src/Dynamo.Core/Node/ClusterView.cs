@@ -4,6 +4,7 @@ namespace Dynamo.Core;
 
 /// <summary>An immutable snapshot of one node's view of the cluster: ring, reachability and properties.</summary>
 /// <remarks><see cref="ClusterViewManager"/> publishes a new view to the state machines whenever any of it changes.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterView
 {
     private const int MaxCachedTargets = 1024;

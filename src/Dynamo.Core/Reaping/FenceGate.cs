@@ -3,6 +3,7 @@ namespace Dynamo.Core;
 /// <summary>A fencing token that a node issues, and that every record sent to that node must carry.</summary>
 /// <param name="Run">A random id of the node's process. Tokens from other processes are invalid.</param>
 /// <param name="Number">A counter that increases by one each time the fence advances.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Fence(ulong Run, long Number);
 
 /// <summary>A message that carries a write, and therefore the receiver's fencing token.</summary>
@@ -28,6 +29,7 @@ internal interface IFencedWrite
 /// again. A rejection is equivalent to a lost message. Tokens belong to one process, so a restart also rejects
 /// everything that was sent before it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FenceGate : INodeMachine
 {
     private readonly NodeId _self;

@@ -226,6 +226,7 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
 /// </remarks>
 /// <param name="Term">A counter that grows with each removal and each promise to cancel pending removals.</param>
 /// <param name="Reaped">The sequence number of the latest known removal, or 0.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReapMark(ulong Term, ulong Reaped)
 {
     /// <summary>Returns the name of the metadata entry that holds a partition's mark.</summary>

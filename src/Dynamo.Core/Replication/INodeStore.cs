@@ -9,6 +9,7 @@ namespace Dynamo.Core;
 /// Methods that return a status report disk errors through it. All others throw <see cref="StoreFailedException"/>,
 /// because an empty or truncated result would be mistaken for a valid one.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeStore
 {
     StoreRead Read(PartitionId partition, Key key);
@@ -137,10 +138,12 @@ public interface INodeStore
 /// <summary>A callback that receives one CRDT row from a store.</summary>
 /// <param name="name">The name of the row's key, valid until the call returns.</param>
 /// <param name="record">The record as encoded by <see cref="RecordCodec.ToBytes"/>, or empty if it is corrupt.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public delegate void TakeRow(ReadOnlySpan<byte> name, ReadOnlySpan<byte> record);
 
 /// <summary>The state of a store's write buffer, which allows acknowledgement before a sync.</summary>
 /// <remarks>Source: DeCandia et al., Dynamo (SOSP 2007), section 6.1.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum StoreBuffer
 {
     /// <summary>There is no buffer. Writes are neither acknowledged nor exposed until they are durable.</summary>
@@ -154,6 +157,7 @@ public enum StoreBuffer
 }
 
 /// <summary>The status of a store read.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum StoreReadStatus
 {
     /// <summary>There is no record.</summary>
@@ -174,6 +178,7 @@ public enum StoreReadStatus
 /// <param name="Stored">The record if the status is <see cref="StoreReadStatus.Found"/>, otherwise null.</param>
 /// <param name="Queued">Whether a change to this key is not durable yet.</param>
 /// <param name="Error">The error message if the status is <see cref="StoreReadStatus.Failed"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StoreRead(
     StoreReadStatus Status, StoredRecord? Stored = null, bool Queued = false, string? Error = null)
 {
@@ -182,6 +187,7 @@ public readonly record struct StoreRead(
 }
 
 /// <summary>One change to a node's store. Changes of one write are applied in order, all or none.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record StoreChange
 {
     private StoreChange()
@@ -216,6 +222,7 @@ public abstract record StoreChange
 /// write may therefore claim all dots above both the floor and the clock, and a row that was lost and then repaired
 /// claims no dots that it has forgotten.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoredRecord(Record Record, ulong Generation, ulong Floor)
 {
     /// <summary>Returns the row with its floor raised to a dot that was issued for another row of its key.</summary>
@@ -233,6 +240,7 @@ public sealed record StoredRecord(Record Record, ulong Generation, ulong Floor)
 /// Whether the store was closed cleanly, in which case <paramref name="LeasedUpTo"/> is the last dot issued. The next
 /// write that issues a dot replaces the sealed lease.
 /// </param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GenerationLease(ulong Generation, ulong LeasedUpTo, bool IsSealed = false);
 
 /// <summary>A record that is stored for an unreachable owner until it can be handed off.</summary>
@@ -241,11 +249,13 @@ public sealed record GenerationLease(ulong Generation, ulong LeasedUpTo, bool Is
 /// <param name="Key">The key.</param>
 /// <param name="Stored">The record, and its floor in this node's generation for the partition.</param>
 /// <param name="Stamp">A version that grows with each change, so that a removal spares an updated hint.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Hint(NodeId Owner, PartitionId Partition, Key Key, StoredRecord Stored, ulong Stamp);
 
 /// <summary>The approximate size of one partition replica.</summary>
 /// <param name="Keys">The number of records, including tombstones.</param>
 /// <param name="Bytes">The size of the keys and records, excluding storage overhead.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct PartitionSize(long Keys, long Bytes)
 {
     public static PartitionSize operator +(PartitionSize a, PartitionSize b) => new(a.Keys + b.Keys, a.Bytes + b.Bytes);
@@ -256,4 +266,5 @@ public readonly record struct PartitionSize(long Keys, long Bytes)
 /// Without it, a truncated scan would look like the end of a partition, and an unreadable hint would be overwritten.
 /// The runtime fails the step and retries it later. Nothing has been changed.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StoreFailedException(string sentence, Exception? cause = null) : Exception(sentence, cause);

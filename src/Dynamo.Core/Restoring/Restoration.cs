@@ -17,6 +17,7 @@ namespace Dynamo.Core;
 /// changed since the backup, its new owners may not know of earlier removals, so every partition is skipped.
 /// Source: none; Dynamo (SOSP 2007) does not discuss backups.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Restoration
 {
     private const int PageKeys = 64;
@@ -228,5 +229,6 @@ internal sealed class RestorePages(INodeStore backup)
 /// </param>
 /// <param name="KeysTaken">The number of records and hints restored.</param>
 /// <param name="WaitsFor">The comma-separated names of the nodes whose response is awaited, or "".</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RestoreProgress(
     bool IsOver, int Partitions, int PartitionsLeft, int PartitionsLeftOut, long KeysTaken, string WaitsFor);

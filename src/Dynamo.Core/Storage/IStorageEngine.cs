@@ -61,6 +61,7 @@ public interface IStorageEngine : INodeStore, IDisposable
 /// <param name="Records">Records, tombstones and damaged ones included.</param>
 /// <param name="Tombstones">Records that hold nothing but tombstones.</param>
 /// <param name="Partitions">Partitions that have records.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct StoreCounts(long Records, long Tombstones, int Partitions);
 
 /// <summary>The metrics of a storage engine. Those that do not apply to an engine are zero.</summary>
@@ -71,6 +72,7 @@ public readonly record struct StoreCounts(long Records, long Tombstones, int Par
 /// <param name="FailedTransactions">The number of transactions that failed since the store was opened.</param>
 /// <param name="DiskBytes">The size of the store's files, including the write-ahead log.</param>
 /// <param name="FreeBytes">The free disk space, or null if there is no disk or it is unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record StoreMeasures(
     HistogramSnapshot CommitSeconds, HistogramSnapshot BatchWrites, long QueuedWrites, long QueuedBytes,
     long FailedTransactions, long DiskBytes, long? FreeBytes)

@@ -16,6 +16,7 @@ namespace Dynamo.Core;
 /// The checksum is keyed with the cluster key. It detects mistakes (a truncated or altered token, or one for another
 /// key or cluster), but is not authentication. Version 1, which used a truncated HMAC-SHA256, is also accepted.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ContextCodec
 {
     /// <summary>The maximum token size. Longer tokens are rejected without being parsed.</summary>

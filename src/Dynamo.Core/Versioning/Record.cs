@@ -11,6 +11,7 @@ namespace Dynamo.Core;
 /// record keeps its bytes to avoid re-encoding, and a record from a store is parsed lazily.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: dots beside the vector (Almeida et al. 2014).
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Record : IEquatable<Record>
 {
     // Null until the bytes are parsed. A race is harmless, since all threads compute the same result. The clock is

@@ -17,6 +17,7 @@ namespace Dynamo.Core;
 /// has one range. Immutable; ranges are sorted, disjoint and never adjacent, so equal sets are equal arrays.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4. Differs: the paper's clocks have no gaps.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VersionVector : IEquatable<VersionVector>
 {
     /// <summary>The history that covers nothing.</summary>
@@ -184,6 +185,7 @@ public sealed class VersionVector : IEquatable<VersionVector>
 /// <remarks>Source: Almeida et al., Scalable and Accurate Causality Tracking for Eventually Consistent Stores (2014).</remarks>
 /// <param name="Replica">The store generation that issued it.</param>
 /// <param name="Counter">1 or more; it grows with each write of that generation, over all keys of the partition.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Dot(ReplicaId Replica, ulong Counter) : IComparable<Dot>
 {
     /// <inheritdoc/>
@@ -201,6 +203,7 @@ public readonly record struct Dot(ReplicaId Replica, ulong Counter) : IComparabl
 /// <param name="Replica">The store generation.</param>
 /// <param name="First">1 or more.</param>
 /// <param name="Last">At least <paramref name="First"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Last)
 {
     /// <summary>Returns the range that contains only one dot.</summary>
@@ -219,6 +222,7 @@ public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Las
 /// </remarks>
 /// <param name="Node">The node.</param>
 /// <param name="Generation">A random number chosen when the generation starts; 0 only in <c>default</c>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplicaId(NodeId Node, ulong Generation) : IComparable<ReplicaId>
 {
     /// <inheritdoc/>
@@ -236,6 +240,7 @@ public readonly record struct ReplicaId(NodeId Node, ulong Generation) : ICompar
 }
 
 /// <summary>The happened-before relation between two version vectors.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum CausalOrder
 {
     /// <summary>Both cover the same dots.</summary>

@@ -6,6 +6,7 @@ using Dynamo.Core;
 namespace Dynamo.Client;
 
 /// <summary>A node's listener for client connections, which shares Akka.Remote's port and TLS settings.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientDoor : IExtension
 {
     // The largest response is a 64 MiB record, and other responses may be queued with it.
@@ -69,6 +70,7 @@ public sealed class ClientDoor : IExtension
 }
 
 /// <summary>The provider of the <see cref="ClientDoor"/> extension.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientDoorProvider : ExtensionIdProvider<ClientDoor>
 {
     /// <inheritdoc/>

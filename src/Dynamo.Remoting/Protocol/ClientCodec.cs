@@ -12,6 +12,7 @@ namespace Dynamo.Client;
 /// </code>
 /// The correlation is the client's ID for a request. The node echoes it without interpreting it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClientCodec
 {
     /// <summary>The maximum number of entries in a batch.</summary>

@@ -4,6 +4,7 @@ using Akka.Event;
 namespace Dynamo.Client;
 
 /// <summary>The constants and configuration that both ends of the client protocol share.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClientProtocol
 {
     /// <summary>The actor path of every node's gateway, which is also registered with its receptionist.</summary>
@@ -60,10 +61,12 @@ public static class ClientProtocol
 /// </remarks>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
 #pragma warning disable CS0618 // Released programs pass this message and the next to the obsolete Lanes.Tell.
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientRequests(ReadOnlyMemory<byte> Bytes) : ILaneMessage, INoSerializationVerificationNeeded;
 
 /// <summary>A batch of outcomes for a client.</summary>
 /// <param name="Bytes">See <see cref="ClientCodec"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes)
     : ILaneMessage, IDeadLetterSuppression, INoSerializationVerificationNeeded
 #pragma warning restore CS0618
@@ -74,6 +77,7 @@ public sealed record ClientReplies(ReadOnlyMemory<byte> Bytes)
 
 /// <summary>A chunk of a batch that is too large for one frame; see <see cref="Core.Chunks"/>.</summary>
 /// <param name="Bytes">A chunk of the bytes of <see cref="ClientRequests"/> or <see cref="ClientReplies"/>.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClientChunk(ReadOnlyMemory<byte> Bytes)
     : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
@@ -97,4 +101,5 @@ internal sealed record RemoteClusterFrame(ReadOnlyMemory<byte> Bytes, bool IsChu
 
 /// <summary>A request for the ring, to which a gateway responds with a <see cref="RingSnapshot"/>.</summary>
 /// <param name="Known">The ring version that the client has, whose owners may be omitted; null for none.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RingRequest(ulong? Known) : INoSerializationVerificationNeeded;

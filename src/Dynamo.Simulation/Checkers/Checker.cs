@@ -4,6 +4,7 @@ namespace Dynamo.Simulation;
 
 /// <summary>Verifies one invariant, using only the history of a run.</summary>
 /// <remarks>Checkers do not depend on the simulator, so tests can give them constructed histories.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class Checker
 {
     /// <summary>Every checker.</summary>

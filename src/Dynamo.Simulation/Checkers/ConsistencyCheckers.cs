@@ -6,6 +6,7 @@ namespace Dynamo.Simulation;
 
 /// <summary>Checks that after healing all owners of a key hold the same record, and that gets return it.</summary>
 /// <remarks>A corrupt row of which no other owner has a copy cannot be repaired, and counts as absent.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicasConverge : Checker
 {
     /// <inheritdoc/>
@@ -68,6 +69,7 @@ public sealed class ReplicasConverge : Checker
 /// Nodes that disagree would form separate quorums, and R + W > N would guarantee nothing. The check uses the actual
 /// request targets, so an owner that a node still considers down appears as a fallback.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PreferenceListsAgree : Checker
 {
     /// <inheritdoc/>
@@ -132,6 +134,7 @@ public sealed class PreferenceListsAgree : Checker
 }
 
 /// <summary>Checks that after healing only the owners of a key hold a row for it.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NobodyElseHoldsRows : Checker
 {
     /// <inheritdoc/>
@@ -152,6 +155,7 @@ public sealed class NobodyElseHoldsRows : Checker
 /// was not yet one in the holder's view, or if the holder left. Every version that such a hint covers must be present
 /// at the current owners, or have been replaced, reaped or destroyed.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HintsReachTheirOwner : Checker
 {
     /// <inheritdoc/>
@@ -192,6 +196,7 @@ public sealed class HintsReachTheirOwner : Checker
 /// only the context sent and its own version. A blind delete's context covers what its coordinator read, which its
 /// tombstone replaces; this cannot be checked if the tombstone was lost from a write buffer.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ContextsCoverWhatWasRead : Checker
 {
     /// <inheritdoc/>
@@ -254,6 +259,7 @@ public sealed class ContextsCoverWhatWasRead : Checker
 /// <remarks>
 /// A merge may exceed the limit by the writes made concurrently elsewhere, so each writer may add a few.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SiblingsAreBounded : Checker
 {
     /// <inheritdoc/>
@@ -276,6 +282,7 @@ public sealed class SiblingsAreBounded : Checker
 }
 
 /// <summary>Checks that each node correctly classifies its clock as agreeing with the majority, or as wrong.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WrongClocksAreKnown : Checker
 {
     /// <inheritdoc/>
@@ -309,6 +316,7 @@ public sealed class WrongClocksAreKnown : Checker
 /// Judged at p99.9, as the paper does: an average would hide the few requests that wait behind a burst of hints.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 2.2 and 6.5.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StormsDoNotHurt : Checker
 {
     /// <inheritdoc/>
@@ -336,6 +344,7 @@ public sealed class StormsDoNotHurt : Checker
 /// says that no owner was queried; an empty replica must not answer for the others. A key is exempt if faults destroyed
 /// as many copies as acknowledged it.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WhatStaysIsFound : Checker
 {
     /// <inheritdoc/>

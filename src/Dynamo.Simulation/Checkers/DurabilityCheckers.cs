@@ -12,6 +12,7 @@ namespace Dynamo.Simulation;
 /// its client did not require that. Under last-write-wins any later version counts as a replacement, and may arrive
 /// before the replaced version has reached a disk.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedWritesSurvive : Checker
 {
     /// <inheritdoc/>
@@ -47,6 +48,7 @@ public sealed class AcknowledgedWritesSurvive : Checker
 }
 
 /// <summary>Checks that a write is acknowledged only when durable on enough nodes, including fallbacks.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedWritesAreDurable : Checker
 {
     /// <inheritdoc/>
@@ -66,6 +68,7 @@ public sealed class AcknowledgedWritesAreDurable : Checker
 /// expired, or lost as many copies to faults as acknowledged it.
 /// </summary>
 /// <remarks>A black-box checker; see <see cref="ClientView"/>.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedValuesStay : Checker
 {
     /// <inheritdoc/>
@@ -93,6 +96,7 @@ public sealed class AcknowledgedValuesStay : Checker
 /// Checks that under last-write-wins no write outlives an acknowledged write that began after it ended.
 /// </summary>
 /// <remarks>The order must hold by every clock in the cluster, however skewed.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LatestWriteWins : Checker
 {
     /// <inheritdoc/>
@@ -118,6 +122,7 @@ public sealed class LatestWriteWins : Checker
 }
 
 /// <summary>Checks that a dot always identifies one version, and that a put creates at most one per attempt.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DotsAreIssuedOnce : Checker
 {
     /// <inheritdoc/>
@@ -146,6 +151,7 @@ public sealed class DotsAreIssuedOnce : Checker
 /// A change may be missing if its node failed permanently before gossiping it. The liveness check verifies that the
 /// remaining changes complete.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangesCountOnce : Checker
 {
     /// <inheritdoc/>
@@ -169,6 +175,7 @@ public sealed class ChangesCountOnce : Checker
 /// may miss increments but must not count any twice. Counters with an entry destroyed by faults are exempt, as are
 /// buffered increments with DW = 0.
 /// </remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CountersCountOnce : Checker
 {
     /// <inheritdoc/>

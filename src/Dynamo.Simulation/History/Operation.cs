@@ -6,6 +6,7 @@ using Dynamo.Core;
 namespace Dynamo.Simulation;
 
 /// <summary>The kind of a client request.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum OperationKind
 {
     /// <summary>A get.</summary>
@@ -25,6 +26,7 @@ public enum OperationKind
 }
 
 /// <summary>One client operation: its request, its response and their timing.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Operation
 {
     /// <summary>The id, from 1. A put's value is this id in ASCII, so every version identifies its put.</summary>
@@ -125,6 +127,7 @@ public sealed class Operation
 }
 
 /// <summary>A version that was durable on some disk or returned to a client.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VersionSeen
 {
     /// <summary>The version.</summary>

@@ -1,6 +1,7 @@
 namespace Dynamo.Simulation;
 
 /// <summary>The client latencies under the same load, before and during a hint storm.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StormMeasure
 {
     /// <summary>The baseline, without hint delivery.</summary>
@@ -35,6 +36,7 @@ public sealed class StormMeasure
 }
 
 /// <summary>The latencies of the requests that began in one phase of a run.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LatencyWindow
 {
     private readonly List<long> _latencies = [];

@@ -6,9 +6,11 @@ using Dynamo.Platform;
 namespace Dynamo.Storage;
 
 /// <summary>One file of a backup: its name, its length and its SHA-256 hash in hexadecimal.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupFile(string Name, long Bytes, string Sha256);
 
 /// <summary>The file <c>manifest.json</c>, which describes a backup and is written last.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupManifest
 {
     public const string FileName = "manifest.json";

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
-
 namespace Dynamo.Telemetry;
 
 public sealed partial class LinkTraffic
