@@ -51,7 +51,6 @@ public sealed class LineLogger : UntypedActor
         static bool IsRemoting(Type type) => type.Namespace is "Akka.Remote" or "Akka.Remote.Transport";
     }
 
-    /// <inheritdoc/>
     protected override void OnReceive(object message)
     {
         switch (message)

@@ -22,7 +22,6 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
     /// <summary>The shared instance with the default options.</summary>
     public static JsonFormat Web { get; } = new();
 
-    /// <inheritdoc/>
     public Value Write<T>(T item) => item switch
     {
         string text => new Value { Body = Encoding.UTF8.GetBytes(text), ContentType = Text },
@@ -30,7 +29,6 @@ public sealed class JsonFormat(JsonSerializerOptions? options = null) : IValueFo
         _ => new Value { Body = Serialize(item), ContentType = Json },
     };
 
-    /// <inheritdoc/>
     public T? Read<T>(Value value)
     {
         ArgumentNullException.ThrowIfNull(value);

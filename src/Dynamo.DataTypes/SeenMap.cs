@@ -76,7 +76,6 @@ public sealed class SeenSet : IReadOnlyCollection<string>
     /// <summary>Whether the set exists. A set whose last element was removed still exists, and is empty.</summary>
     public bool Exists { get; }
 
-    /// <inheritdoc/>
     public int Count => Bytes.Length;
 
     /// <summary>The elements as raw bytes, sorted.</summary>
@@ -104,7 +103,6 @@ public sealed class SeenSet : IReadOnlyCollection<string>
         return false;
     }
 
-    /// <inheritdoc/>
     public IEnumerator<string> GetEnumerator() =>
         Bytes.Select(static element => Encoding.UTF8.GetString(element.Span)).GetEnumerator();
 

@@ -52,7 +52,6 @@ public abstract class PartitionSpec<TConfig> : MultiNodeSpec
     /// <summary>This process's node. Each restart creates a new instance.</summary>
     protected DynamoSystem Dynamo => _node.Current;
 
-    /// <inheritdoc/>
     protected override int InitialParticipantsValueFactory => Roles.Count;
 
     /// <summary>

@@ -58,9 +58,6 @@ internal sealed class ReloadableFile<T>
         return true;
     }
 
-    /// <summary>Calls <see cref="Poll"/>; returns "" after a reload, an error clause, or null for no change.</summary>
-    public string? Check() => Poll(out var error) ? error ?? "" : null;
-
     private static T? TryParse(FileReader<T> read, byte[] bytes, out string error)
     {
 #pragma warning disable CA1031 // No parser failure may discard the last valid value.

@@ -43,16 +43,12 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
         _writing = Task.Run(_writer.Run);
     }
 
-    /// <inheritdoc/>
     public string Name => EngineName;
 
-    /// <inheritdoc/>
     public string? Error => _writer.Error ?? _snapshots.Error;
 
-    /// <inheritdoc/>
     public int Backlog => _queue.Backlog;
 
-    /// <inheritdoc/>
     public long FailedTransactions => _queue.Failures;
 
     /// <summary>Completes with an error message if another process takes the journal over or it loses events.</summary>
@@ -62,7 +58,6 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     private MemoryEngine Memory =>
         Volatile.Read(ref _disposed) == 0 ? _memory : throw new StoreFailedException(WriteFailures.StoreClosed);
 
-    /// <inheritdoc/>
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)
     {
         ArgumentNullException.ThrowIfNull(changes);
@@ -70,60 +65,43 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
         _queue.Enqueue(changes, done, asOf);
     }
 
-    /// <inheritdoc/>
     public StoreRead Read(PartitionId partition, Key key) => _queue.Read(partition, key);
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) =>
         Memory.Scan(partition, after, limit);
 
-    /// <inheritdoc/>
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take) =>
         Memory.ReadRows(partition, whole, after, limit, take);
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
         PartitionId partition, string? bucket, Key? after, int limit) =>
         Memory.ScanKeys(partition, bucket, after, limit);
 
-    /// <inheritdoc/>
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => Memory.ScanIndex(range, limit);
 
-    /// <inheritdoc/>
     public IReadOnlyList<PartitionId> Partitions() => Memory.Partitions();
 
-    /// <inheritdoc/>
     public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes() => _memory.Sizes();
 
-    /// <inheritdoc/>
     public GenerationLease? Lease(PartitionId partition) => Memory.Lease(partition);
 
-    /// <inheritdoc/>
     public Hint? ReadHint(NodeId owner, Key key) => Memory.ReadHint(owner, key);
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> HintsFor(Key key) => Memory.HintsFor(key);
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHints(NodeId owner, Key? after, int limit) => Memory.ScanHints(owner, after, limit);
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHintsOf(Key whole, NodeId owner, Key after, int limit) =>
         Memory.ScanHintsOf(whole, owner, after, limit);
 
-    /// <inheritdoc/>
     public long HintCount(NodeId owner) => _memory.HintCount(owner);
 
-    /// <inheritdoc/>
     public IReadOnlyList<NodeId> HintOwners() => _memory.HintOwners();
 
-    /// <inheritdoc/>
     public ulong NextHintStamp() => Interlocked.Increment(ref _lastHintStamp);
 
-    /// <inheritdoc/>
     public ReadOnlyMemory<byte>? Cell(string name) => Memory.Cell(name);
 
-    /// <inheritdoc/>
     /// <remarks>Records and tombstones are as of the last acknowledged event.</remarks>
     public StoreCounts Counts()
     {
@@ -131,7 +109,6 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
         return new StoreCounts(records, tombstones, _memory.Counts().Partitions);
     }
 
-    /// <inheritdoc/>
     public StoreMeasures Measures()
     {
         var (seconds, writes) = _writer.Measures.Snapshot();
@@ -140,7 +117,6 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
             DiskSpace.Free(_options.Folder));
     }
 
-    /// <inheritdoc/>
     public void Watch(Action<TimeSpan, int> committed) => _writer.Measures.Watcher = committed;
 
     /// <summary>Takes a snapshot now and reads it back.</summary>
@@ -166,7 +142,6 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     public static BackupJob BackupsOf(Func<AkkaPersistenceEngine> engine, string folder, string runtime) =>
         new(folder, runtime) { Export = cancel => engine().Export(cancel) };
 
-    /// <inheritdoc/>
     /// <remarks>Writes what is queued and reports the results first, so a result callback must not call it.</remarks>
     public void Dispose()
     {

@@ -41,25 +41,19 @@ internal sealed class JournalActor : ReceivePersistentActor
         Command<DeleteMessagesFailure>(failure => _requester.Tell(new Failed(failure.Cause)));
     }
 
-    /// <inheritdoc/>
     public override string PersistenceId { get; }
 
-    /// <inheritdoc/>
     public override Recovery Recovery { get; }
 
-    /// <inheritdoc/>
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
         _recovered.TrySetException(JournalException.Of("The journal cannot be read", reason));
 
-    /// <inheritdoc/>
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) =>
         _requester.Tell(new Failed(cause));
 
-    /// <inheritdoc/>
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) =>
         _requester.Tell(new Failed(cause));
 
-    /// <inheritdoc/>
     protected override void PostStop()
     {
         _recovered.TrySetException(new JournalException("The persistent actor stopped during recovery."));

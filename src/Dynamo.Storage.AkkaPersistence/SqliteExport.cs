@@ -10,7 +10,6 @@ internal sealed class SqliteExport : IStoreExport
 
     private SqliteExport(string folder) => Folder = folder;
 
-    /// <inheritdoc/>
     public string Folder { get; }
 
     public string Database => Path.Combine(Folder, SqliteEngine.FileName);

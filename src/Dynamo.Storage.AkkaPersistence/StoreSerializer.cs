@@ -14,10 +14,8 @@ internal sealed class StoreSerializer(ExtendedActorSystem system) : SerializerWi
     private const string Batch = "batch-v1", Snapshot = "snapshot-v1", Part = "part-v1";
     private const int ChecksumBytes = sizeof(ulong), HeaderBytes = 256;
 
-    /// <inheritdoc/>
     public override int Identifier => 0x44594E50; // "DYNP"
 
-    /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
         WriteBatch => Batch,
@@ -26,7 +24,6 @@ internal sealed class StoreSerializer(ExtendedActorSystem system) : SerializerWi
         _ => throw new ArgumentException($"{o.GetType()} is neither an event nor a snapshot.", nameof(o)),
     };
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj)
     {
         var changes = obj switch { WriteBatch batch => batch.Changes, SnapshotPart part => part.Changes, _ => default };
@@ -45,7 +42,6 @@ internal sealed class StoreSerializer(ExtendedActorSystem system) : SerializerWi
         return to.ToArray();
     }
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         if (manifest is not (Batch or Snapshot or Part))
@@ -93,16 +89,12 @@ internal sealed class DisabledJsonSerializer(ExtendedActorSystem system) : Seria
     public DisabledJsonSerializer(ExtendedActorSystem system, Config settings)
         : this(system) => _ = settings;
 
-    /// <inheritdoc/>
     public override int Identifier => 1;
 
-    /// <inheritdoc/>
     public override bool IncludeManifest => false;
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => throw new SerializationException($"{Message}: {obj.GetType()}.");
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         throw new SerializationException($"{Message}; another application uses this persistence id.");
 }

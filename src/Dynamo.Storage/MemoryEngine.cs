@@ -29,19 +29,15 @@ public sealed partial class MemoryEngine : IStorageEngine
     // that run issued ten million per second.
     private ulong _lastHintStamp = (ulong)DateTime.UtcNow.Ticks;
 
-    /// <inheritdoc/>
     public string Name => "memory";
 
-    /// <inheritdoc/>
     public string? Error => null;
 
-    /// <inheritdoc/>
     public bool IsImmediate => true;
 
     /// <summary>Always 0, because in-memory transactions cannot fail.</summary>
     public long FailedTransactions => 0;
 
-    /// <inheritdoc/>
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)
     {
         ArgumentNullException.ThrowIfNull(changes);
@@ -58,7 +54,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         done(disposed ? new WriteResult(WriteFailures.StoreClosed) : WriteResult.Durable);
     }
 
-    /// <inheritdoc/>
     public StoreRead Read(PartitionId partition, Key key)
     {
         lock (_lock)
@@ -70,7 +65,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit)
     {
         lock (_lock)
@@ -81,7 +75,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
     {
         ArgumentNullException.ThrowIfNull(take);
@@ -94,7 +87,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
         PartitionId partition, string? bucket, Key? after, int limit)
     {
@@ -107,7 +99,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit)
     {
         ArgumentNullException.ThrowIfNull(range);
@@ -120,31 +111,26 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<PartitionId> Partitions()
     {
         lock (_lock) return [.. NonEmptyPartitions().Select(static p => p.Id)];
     }
 
-    /// <inheritdoc/>
     public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes()
     {
         lock (_lock) return NonEmptyPartitions().ToImmutableSortedDictionary(static p => p.Id, static p => p.Rows.Size);
     }
 
-    /// <inheritdoc/>
     public GenerationLease? Lease(PartitionId partition)
     {
         lock (_lock) return _leases.GetValueOrDefault(partition);
     }
 
-    /// <inheritdoc/>
     public Hint? ReadHint(NodeId owner, Key key)
     {
         lock (_lock) return _hints.TryGetValue(owner, out var table) && table.TryGet(key, out var hint) ? hint : null;
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> HintsFor(Key key)
     {
         // Every get calls this and there are usually no hints, so avoid the lock.
@@ -158,7 +144,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHints(NodeId owner, Key? after, int limit)
     {
         lock (_lock)
@@ -169,7 +154,6 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHintsOf(Key whole, NodeId owner, Key after, int limit)
     {
         lock (_lock)
@@ -180,36 +164,30 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public long HintCount(NodeId owner)
     {
         lock (_lock) return _hints.TryGetValue(owner, out var table) ? table.Count : 0;
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<NodeId> HintOwners()
     {
         if (Volatile.Read(ref _hintOwners) == 0) return [];
         lock (_lock) return [.. _hints.Keys];
     }
 
-    /// <inheritdoc/>
     public ulong NextHintStamp() => Interlocked.Increment(ref _lastHintStamp);
 
-    /// <inheritdoc/>
     public ReadOnlyMemory<byte>? Cell(string name)
     {
         // A plain null would be converted implicitly, through byte[], to an empty ReadOnlyMemory.
         lock (_lock) return _metadata.TryGetValue(name, out var bytes) ? bytes : new ReadOnlyMemory<byte>?();
     }
 
-    /// <inheritdoc/>
     public StoreCounts Counts()
     {
         lock (_lock) return new StoreCounts(_recordCount, _tombstones, NonEmptyPartitions().Count());
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         lock (_lock)

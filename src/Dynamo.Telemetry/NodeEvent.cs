@@ -9,7 +9,6 @@ namespace Dynamo.Telemetry;
 public sealed record NodeEvent(
     EventLevel Level, string Name, string Source, string Sentence, params (string Name, object Value)[] Fields)
 {
-    /// <inheritdoc/>
     public override string ToString() => Sentence;
 }
 

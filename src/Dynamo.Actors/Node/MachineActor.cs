@@ -70,7 +70,6 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         Wiring.Store.Enqueue(changes, result => self.Tell(new Written(this, id, result)), _failuresBeforeInput);
     }
 
-    /// <inheritdoc/>
     protected sealed override void OnReceive(object message)
     {
         var now = Wiring.Clock.Now;
@@ -111,7 +110,6 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         Finish(now);
     }
 
-    /// <inheritdoc/>
     protected override void PreStart()
     {
         var now = Wiring.Clock.Now;
@@ -129,7 +127,6 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         Finish(now);
     }
 
-    /// <inheritdoc/>
     protected override void PostStop()
     {
         _timer?.Dispose();

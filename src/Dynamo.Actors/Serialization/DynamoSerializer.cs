@@ -18,10 +18,8 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
 
     private const string Frame = "f", Chunk = "k", Hello = "h", Rejection = "r";
 
-    /// <inheritdoc/>
     public override int Identifier => Id;
 
-    /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
         PeerFrame => Frame,
@@ -31,7 +29,6 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         _ => throw UnsupportedType(o),
     };
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => obj switch
     {
         PeerFrame m => ArrayOf(m.Bytes),
@@ -41,7 +38,6 @@ public sealed class DynamoSerializer(ExtendedActorSystem system) : SerializerWit
         _ => throw UnsupportedType(obj),
     };
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
         Frame => new PeerFrame(bytes),
@@ -73,10 +69,8 @@ public sealed class AkkaClusterMessages(ExtendedActorSystem system) : ClusterMes
         "Akka.Cluster.Routing.ClusterRouterPool, Akka.Cluster",
     ];
 
-    /// <inheritdoc/>
     public override int Identifier => 5;
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => Array.IndexOf(RejectedManifests, manifest) < 0
         ? base.FromBinary(bytes, manifest)
         : throw new SerializationException($"Akka.Cluster's {manifest} is not accepted from a remote sender.");

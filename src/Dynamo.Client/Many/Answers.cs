@@ -34,7 +34,6 @@ public sealed class Answers<T> : IAsyncEnumerable<T>
     /// <summary>Returns the awaiter of <see cref="ToListAsync"/>, so that the results can be awaited.</summary>
     public TaskAwaiter<IReadOnlyList<T>> GetAwaiter() => ToListAsync().GetAwaiter();
 
-    /// <inheritdoc/>
     public async IAsyncEnumerator<T> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(_cancel, cancellationToken);

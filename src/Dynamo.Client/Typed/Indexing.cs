@@ -77,7 +77,6 @@ internal abstract class BucketIndex
     public abstract Value AddTerms(Value value, object? item, IValueFormat format);
 }
 
-/// <inheritdoc/>
 /// <typeparam name="T">The type of the objects.</typeparam>
 internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : BucketIndex
 {
@@ -132,7 +131,6 @@ internal abstract record IndexedField(string Name, TermKind Kind)
     private static string SuffixOf(TermKind kind) => kind == TermKind.Text ? IndexField.OfTexts : IndexField.OfNumbers;
 }
 
-/// <inheritdoc/>
 internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, object?> Terms) : IndexedField(Name, Kind)
 {
     /// <summary>Creates a field, or throws if its name or term type is invalid.</summary>

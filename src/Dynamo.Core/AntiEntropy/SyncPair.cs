@@ -6,7 +6,6 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SyncPair(PartitionId Partition, int NVal, NodeId Peer) : IComparable<SyncPair>
 {
-    /// <inheritdoc/>
     public int CompareTo(SyncPair other)
     {
         var byPartition = Partition.CompareTo(other.Partition);

@@ -84,7 +84,6 @@ public readonly record struct QuorumSize
     /// <summary>Returns whether two sizes are equal. The keyword "one" equals the number 1.</summary>
     public bool Equals(QuorumSize other) => _code == other._code || (Number == 1 && other.Number == 1);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => IsOneKeyword ? One._code : _code;
 
     /// <summary>Returns the keyword or number, in the form that <see cref="TryParse"/> accepts.</summary>

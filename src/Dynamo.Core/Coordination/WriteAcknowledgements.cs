@@ -155,7 +155,6 @@ internal sealed class WriteSlot(NodeId node, NodeId owner)
     /// <summary>Whether the node's final response is outstanding.</summary>
     public bool IsOpen => State is SlotState.Requested or SlotState.TimedOut;
 
-    /// <inheritdoc/>
     public override string ToString() =>
         $"{Node}{(Node == Owner ? "" : $" for {Owner}")}:{State}{(IsApplied && IsOpen ? ", applied" : "")}";
 }

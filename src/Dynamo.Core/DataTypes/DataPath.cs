@@ -57,13 +57,10 @@ public readonly struct DataPath : IEquatable<DataPath>
             : throw new ArgumentException(
                 $"A field's name has {name.Length} bytes; at most {MaxNameBytes} are allowed.", nameof(name));
 
-    /// <inheritdoc/>
     public bool Equals(DataPath other) => Bytes.SequenceEqual(other.Bytes);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is DataPath other && Equals(other);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(Bytes);
 
     public static bool operator ==(DataPath left, DataPath right) => left.Equals(right);

@@ -52,15 +52,11 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
 /// <param name="Last">Whether this is the final page.</param>
 public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Outcome
 {
-    /// <inheritdoc/>
     public override bool IsSuccess => true;
 
-    /// <inheritdoc/>
     public override string Sentence => $"{Places.Length} matches.";
 
-    /// <inheritdoc/>
     public bool Equals(Matches? other) => other is not null && Last == other.Last && Places.AsSpan().SequenceEqual(other.Places.AsSpan());
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Places.Length;
 }

@@ -15,7 +15,6 @@ public readonly record struct IndexedTerm(string Field, byte[] Term, long Ends)
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemory<byte> Name) : IComparable<IndexPlace>
 {
-    /// <inheritdoc/>
     public int CompareTo(IndexPlace other)
     {
         var byTerm = Term.Span.SequenceCompareTo(other.Term.Span);
@@ -25,7 +24,6 @@ public readonly record struct IndexPlace(ReadOnlyMemory<byte> Term, ReadOnlyMemo
     /// <summary>Returns whether the terms and names have equal bytes.</summary>
     public bool Equals(IndexPlace other) => Term.Span.SequenceEqual(other.Term.Span) && Name.Span.SequenceEqual(other.Name.Span);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(Name.Span, StableHash.Of(Term.Span));
 }
 
@@ -59,11 +57,9 @@ public sealed record IndexRange(string Bucket, string Field, ReadOnlyMemory<byte
     public bool Contains(IndexPlace place) => place.Term.Span.SequenceCompareTo(From.Span) >= 0
         && place.Term.Span.SequenceCompareTo(To.Span) <= 0 && !(After?.CompareTo(place) >= 0);
 
-    /// <inheritdoc/>
     public bool Equals(IndexRange? other) => other is not null && Bucket == other.Bucket && Field == other.Field
         && From.Span.SequenceEqual(other.From.Span) && To.Span.SequenceEqual(other.To.Span) && Nullable.Equals(After, other.After);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(From.Span, StableHash.Of(Bucket));
 }
 

@@ -95,7 +95,6 @@ public readonly record struct RequestId(ulong Value)
     /// <summary>Whether a <see cref="HandoffSender"/> assigned the id.</summary>
     public bool IsHandoff => (Value & HandoffBit) != 0;
 
-    /// <inheritdoc/>
     public override string ToString() => $"#{Value}";
 }
 

@@ -29,9 +29,7 @@ public readonly record struct Instant(long Microseconds) : IComparable<Instant>
     /// <summary>Returns the earlier of two instants.</summary>
     public static Instant Min(Instant a, Instant b) => a < b ? a : b;
 
-    /// <inheritdoc/>
     public int CompareTo(Instant other) => Microseconds.CompareTo(other.Microseconds);
 
-    /// <inheritdoc/>
     public override string ToString() => this == Never ? "never" : $"{Microseconds / 1e6:F6}s";
 }

@@ -51,6 +51,5 @@ internal sealed record RemoteCluster(ClusterLink Link, Ring Ring, ulong RingDige
     public bool Equals(RemoteCluster? other) => other is not null && Link == other.Link && RingDigest == other.RingDigest && IsStable == other.IsStable
         && Error == other.Error && ContextKeys.Span.SequenceEqual(other.ContextKeys.Span) && Unreachable.SequenceEqual(other.Unreachable);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)RingDigest;
 }

@@ -76,10 +76,8 @@ public sealed record Founding
     /// <summary>Computes the initial ring, which is the same on every node.</summary>
     public Ring ToRing() => new(Members, Placement.Assign(Members, PartitionCount, PlacementNVal, []).Owners);
 
-    /// <inheritdoc/>
     public bool Equals(Founding? other) => other is not null && ClusterId == other.ClusterId;
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(ClusterId);
 
     /// <summary>Appends the binary form: version 1, name, Q, target_n_val, members.</summary>

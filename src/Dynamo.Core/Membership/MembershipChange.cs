@@ -40,7 +40,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Join(RingMember Member, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Member.Node];
     }
 
@@ -49,7 +48,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Leave(NodeId Node, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
@@ -58,7 +56,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Remove(NodeId Node, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
@@ -74,7 +71,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
         /// <summary>Whether the old node hands over its data like a leaving node; if not, it counts as dead.</summary>
         public bool HandsOver { get; init; }
 
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Old, New];
     }
 
@@ -84,7 +80,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Weigh(NodeId Node, int Weight, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [Node];
     }
 
@@ -93,7 +88,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Link(ClusterLink With, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [];
     }
 
@@ -102,7 +96,6 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     /// <param name="Origin">The origin of the request.</param>
     public sealed record Unlink(string Name, ChangeOrigin Origin) : MembershipChange(Origin)
     {
-        /// <inheritdoc/>
         public override ImmutableArray<NodeId> Names => [];
     }
 

@@ -81,7 +81,6 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
         return null;
     }
 
-    /// <inheritdoc/>
     public int CompareTo(MembershipCommit? other)
     {
         if (other is null) return 1;
@@ -91,13 +90,10 @@ public sealed class MembershipCommit : IComparable<MembershipCommit>, IEquatable
         return order != 0 ? order : _bytes.AsSpan().SequenceCompareTo(other._bytes);
     }
 
-    /// <inheritdoc/>
     public bool Equals(MembershipCommit? other) => CompareTo(other) == 0;
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as MembershipCommit);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)Hash;
 
     /// <summary>Describes the commit, such as "7 at node2: node4 joins with weight 1".</summary>

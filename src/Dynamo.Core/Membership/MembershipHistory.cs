@@ -83,14 +83,11 @@ public sealed class MembershipHistory : IEquatable<MembershipHistory>
     /// <summary>Returns the digest of the history truncated to the given number of commits.</summary>
     internal ulong DigestOf(int commits) => _digests[commits];
 
-    /// <inheritdoc/>
     public bool Equals(MembershipHistory? other) =>
         other is not null && Founding.Equals(other.Founding) && Commits.AsSpan().SequenceEqual(other.Commits.AsSpan());
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as MembershipHistory);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)Digest;
 
     /// <summary>Appends the binary form: version 1, bootstrap configuration, commits in order.</summary>

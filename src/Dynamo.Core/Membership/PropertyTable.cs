@@ -110,7 +110,6 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
     /// <summary>The properties that override those of the type; all of them for an untyped bucket.</summary>
     internal PropertyOverrides Overrides { get; init; } = PropertyOverrides.All;
 
-    /// <inheritdoc/>
     /// <remarks>The digest breaks ties: a node that crashes before storing an entry reuses its timestamp.</remarks>
     public int CompareTo(PropertyEntry? other)
     {

@@ -55,13 +55,10 @@ public sealed class RingVersion : IEquatable<RingVersion>
     /// <summary>Adopts a stored or received ring, unless this version already has one.</summary>
     internal void Adopt(PlacedRing placed) => _placed ??= placed;
 
-    /// <inheritdoc/>
     public bool Equals(RingVersion? other) => other is not null && Digest == other.Digest && Number == other.Number;
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as RingVersion);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)Digest;
 
     /// <summary>Describes the version, such as "ring 3".</summary>

@@ -58,7 +58,6 @@ internal sealed class ClusterViewManager : INodeMachine
     /// <summary>The reason why the members reject this node, or null if they do not.</summary>
     public string? Rejection { get; private set; }
 
-    /// <inheritdoc/>
     public Instant Deadline => Instant.Min(
         _pendingChanges.Count == 0 ? Instant.Never : _gossip.NextBroadcastAt,
         Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline),
@@ -69,7 +68,6 @@ internal sealed class ClusterViewManager : INodeMachine
         Membership.State.WithNotServingReason(Rejection ?? "")
             .WithNotServingReason(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
 
-    /// <inheritdoc/>
     public void Start(Instant now, Effects effects)
     {
         Membership.Start(effects);
@@ -101,7 +99,6 @@ internal sealed class ClusterViewManager : INodeMachine
         Publish(effects);
     }
 
-    /// <inheritdoc/>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         switch (message.Describe().Destination)
@@ -123,13 +120,11 @@ internal sealed class ClusterViewManager : INodeMachine
         Publish(effects);
     }
 
-    /// <inheritdoc/>
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         // This state machine is the source of the view.
     }
 
-    /// <inheritdoc/>
     public void OnTime(Instant now, Effects effects)
     {
         _detector.OnTime(now, effects);
@@ -140,7 +135,6 @@ internal sealed class ClusterViewManager : INodeMachine
         Publish(effects);
     }
 
-    /// <inheritdoc/>
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         if (Membership.OwnsWrite(id)) Membership.OnWritten(id, result, effects);

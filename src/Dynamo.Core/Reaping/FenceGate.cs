@@ -49,7 +49,6 @@ public sealed class FenceGate : INodeMachine
     /// <summary>This node's current token.</summary>
     public Fence Mine { get; private set; }
 
-    /// <inheritdoc/>
     Instant INodeMachine.Deadline => Instant.Never;
 
     /// <summary>Returns whether to accept a message. An unknown node may only send a membership digest.</summary>

@@ -144,19 +144,15 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     /// <summary>Validates the name of a bucket, without its type.</summary>
     internal static DynamoError? ValidateBucket(string? bucket) => ValidateBucket(bucket, out _);
 
-    /// <inheritdoc/>
     public bool Equals(Key? other) =>
         ReferenceEquals(this, other)
         || (other is not null && Position == other.Position
             && Name.SequenceEqual(other.Name) && BucketUtf8.SequenceEqual(other.BucketUtf8));
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Key);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)(uint)Spread;
 
-    /// <inheritdoc/>
     public int CompareTo(Key? other)
     {
         if (other is null) return 1;
@@ -164,7 +160,6 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         return byBucket != 0 ? byBucket : Name.SequenceCompareTo(other.Name);
     }
 
-    /// <inheritdoc/>
     public override string ToString() => IsData ? Describe() : $"{TypedBucket.Show(Bucket)}/{NameText}";
 
     private static DynamoError? ValidateBucket(string? bucket, out byte[] utf8)

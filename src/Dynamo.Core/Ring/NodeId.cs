@@ -40,19 +40,14 @@ public readonly struct NodeId : IEquatable<NodeId>, IComparable<NodeId>
 
     public static bool operator !=(NodeId a, NodeId b) => !a.Equals(b);
 
-    /// <inheritdoc/>
     public bool Equals(NodeId other) => ReferenceEquals(_name, other._name) || _name == other._name;
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is NodeId other && Equals(other);
 
-    /// <inheritdoc/>
     public int CompareTo(NodeId other) =>
         ReferenceEquals(_name, other._name) ? 0 : string.CompareOrdinal(_name, other._name);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(Name);
 
-    /// <inheritdoc/>
     public override string ToString() => _name ?? "(none)";
 }

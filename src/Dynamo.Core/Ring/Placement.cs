@@ -123,7 +123,6 @@ public enum PlacementDemand
 public sealed record PlacementViolation(
     PlacementDemand Demand, NodeId Node, int Wanted, int Got, int Partitions, string Sentence)
 {
-    /// <inheritdoc/>
     public override string ToString() => Sentence;
 }
 

@@ -124,10 +124,8 @@ public readonly record struct PartitionId(int Index) : IComparable<PartitionId>
     /// <summary>Returns whether <paramref name="q"/> is a valid partition count: a power of two, 8..65536.</summary>
     public static bool IsValidCount(int q) => q is >= MinCount and <= MaxCount && BitOperations.IsPow2(q);
 
-    /// <inheritdoc/>
     public int CompareTo(PartitionId other) => Index.CompareTo(other.Index);
 
-    /// <inheritdoc/>
     public override string ToString() => $"p{Index}";
 }
 
@@ -137,9 +135,7 @@ public readonly record struct PartitionId(int Index) : IComparable<PartitionId>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Token(UInt128 Value) : IComparable<Token>
 {
-    /// <inheritdoc/>
     public int CompareTo(Token other) => Value.CompareTo(other.Value);
 
-    /// <inheritdoc/>
     public override string ToString() => Value.ToString("x32", CultureInfo.InvariantCulture);
 }

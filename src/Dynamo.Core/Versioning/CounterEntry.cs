@@ -55,7 +55,6 @@ public readonly record struct CounterEntry(ulong Up, ulong Down)
     /// <summary>Returns the entry as a value to store.</summary>
     public Value ToValue() => new() { ContentType = ContentType, Body = Encoding.ASCII.GetBytes(ToString()) };
 
-    /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"+{Up} -{Down}");
 
     // Accepts only the canonical form, so that equal entries have equal bytes.

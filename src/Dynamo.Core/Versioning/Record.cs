@@ -252,19 +252,15 @@ public sealed class Record : IEquatable<Record>
         return latest;
     }
 
-    /// <inheritdoc/>
     public bool Equals(Record? other) =>
         ReferenceEquals(this, other)
         || (other is not null && Clock.Equals(other.Clock) && Siblings.AsSpan().SequenceEqual(other.Siblings.AsSpan())
             && Equals(Rows, other.Rows));
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Record);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Clock.GetHashCode();
 
-    /// <inheritdoc/>
     public override string ToString() => Rows?.ToString() ?? $"{Clock}[{string.Join("; ", Siblings)}]";
 
     private ImmutableArray<Sibling> WithoutHidden(Instant now) => Siblings.RemoveAll(sibling => sibling.IsHidden(now));

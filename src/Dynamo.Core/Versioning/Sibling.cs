@@ -26,6 +26,5 @@ public sealed record Sibling(Dot Dot, long Timestamp, Value? Value)
 
     private bool ExpiresAfter(Sibling other) => ExpiresAt == 0 || (other.ExpiresAt != 0 && ExpiresAt > other.ExpiresAt);
 
-    /// <inheritdoc/>
     public override string ToString() => IsTombstone ? $"tombstone@{Dot}" : $"{Value}@{Dot}";
 }

@@ -60,19 +60,15 @@ public sealed partial class Value : IEquatable<Value>
     public static ImmutableSortedDictionary<string, string> NoMetadata { get; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <inheritdoc/>
     public bool Equals(Value? other) =>
         ReferenceEquals(this, other)
         || (other is not null && ContentType == other.ContentType && ContentEncoding == other.ContentEncoding
             && Body.Span.SequenceEqual(other.Body.Span) && Metadata.SequenceEqual(other.Metadata));
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Value);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (int)StableHash.Of(Body.Span, StableHash.Of(ContentType));
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Body.Length} bytes of {ContentType}";
 
     /// <summary>Returns the first error in the content type, encoding and metadata, or null if all are valid.</summary>

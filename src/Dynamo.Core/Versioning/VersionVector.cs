@@ -131,14 +131,11 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return 0;
     }
 
-    /// <inheritdoc/>
     public bool Equals(VersionVector? other) =>
         ReferenceEquals(this, other) || (other is not null && Ranges.SequenceEqual(other.Ranges));
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as VersionVector);
 
-    /// <inheritdoc/>
     public override int GetHashCode()
     {
         var hash = 17UL;
@@ -147,7 +144,6 @@ public sealed class VersionVector : IEquatable<VersionVector>
         return (int)(hash ^ (hash >> 32));
     }
 
-    /// <inheritdoc/>
     public override string ToString() =>
         new StringBuilder("{").AppendJoin(", ", _ranges).Append('}').ToString();
 
@@ -188,14 +184,12 @@ public sealed class VersionVector : IEquatable<VersionVector>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Dot(ReplicaId Replica, ulong Counter) : IComparable<Dot>
 {
-    /// <inheritdoc/>
     public int CompareTo(Dot other)
     {
         var byReplica = Replica.CompareTo(other.Replica);
         return byReplica != 0 ? byReplica : Counter.CompareTo(other.Counter);
     }
 
-    /// <inheritdoc/>
     public override string ToString() => $"({Replica},{Counter})";
 }
 
@@ -209,7 +203,6 @@ public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Las
     /// <summary>Returns the range that contains only one dot.</summary>
     public static DotRange Of(Dot dot) => new(dot.Replica, dot.Counter, dot.Counter);
 
-    /// <inheritdoc/>
     public override string ToString() =>
         First == Last ? $"({Replica},{Last})" : $"({Replica},{First}..{Last})";
 }
@@ -225,17 +218,14 @@ public readonly record struct DotRange(ReplicaId Replica, ulong First, ulong Las
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplicaId(NodeId Node, ulong Generation) : IComparable<ReplicaId>
 {
-    /// <inheritdoc/>
     public int CompareTo(ReplicaId other)
     {
         var byNode = Node.CompareTo(other.Node);
         return byNode != 0 ? byNode : Generation.CompareTo(other.Generation);
     }
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Generation.GetHashCode();
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Node}~{Generation & 0xFFFF:x4}";
 }
 

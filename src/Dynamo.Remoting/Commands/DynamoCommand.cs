@@ -35,7 +35,6 @@ public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeed
         other is not null && EqualityContract == other.EqualityContract
         && Equals(Key, other.Key) && Equals(Tag, other.Tag) && Rejection == other.Rejection;
 
-    /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(EqualityContract, Key, Tag);
 
     internal abstract ClientRequest ToRequest();

@@ -42,7 +42,6 @@ public sealed class Lanes : IExtension
 [Obsolete(Lanes.Replacement), EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LanesProvider : ExtensionIdProvider<Lanes>
 {
-    /// <inheritdoc/>
     public override Lanes CreateExtension(ExtendedActorSystem system) => new();
 }
 

@@ -73,6 +73,5 @@ public sealed class ClientDoor : IExtension
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientDoorProvider : ExtensionIdProvider<ClientDoor>
 {
-    /// <inheritdoc/>
     public override ClientDoor CreateExtension(ExtendedActorSystem system) => new(system);
 }

@@ -21,10 +21,8 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
     private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t",
         RemoteCluster = "l", RemoteClusterChunk = "p";
 
-    /// <inheritdoc/>
     public override int Identifier => ClientProtocol.SerializerId;
 
-    /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
         ClientRequests => Requests,
@@ -39,7 +37,6 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         _ => throw new SerializationException($"{o.GetType().Name} is not a client protocol message."),
     };
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => obj switch
     {
         ClientRequests m => ArrayOf(m.Bytes),
@@ -51,7 +48,6 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
         _ => throw new SerializationException($"{obj.GetType().Name} is not a client protocol message."),
     };
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => manifest switch
     {
         Requests => new ClientRequests(bytes),

@@ -29,18 +29,14 @@ public sealed class RefusingSerializer : Serializer
         _ = settings;
     }
 
-    /// <inheritdoc/>
     public override int Identifier => 1;
 
-    /// <inheritdoc/>
     public override bool IncludeManifest => false;
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) =>
         throw new SerializationException(
             $"{obj.GetType().FullName} has no serializer, and the default JSON serializer is disabled.");
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         throw new SerializationException(
             "The message was rejected because it has no known serializer and the default JSON serializer is disabled.");
@@ -82,10 +78,8 @@ internal static class NestingLimit
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContainerSerializer(system)
 {
-    /// <inheritdoc/>
     public override int Identifier => 6;
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) => NestingLimit.Deserialize(() => base.FromBinary(bytes, type));
 }
 
@@ -94,10 +88,8 @@ public sealed class AkkaSelections(ExtendedActorSystem system) : MessageContaine
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AkkaPublications(ExtendedActorSystem system) : DistributedPubSubMessageSerializer(system)
 {
-    /// <inheritdoc/>
     public override int Identifier => 9;
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest) => NestingLimit.Deserialize(() => base.FromBinary(bytes, manifest));
 }
 
@@ -114,20 +106,16 @@ public sealed class AkkaMiscMessages(ExtendedActorSystem system) : SerializerWit
     private static readonly string[] AllowedManifests = ["ID", "AID", "AR", "RWHB", "RWHR"];
     private readonly MiscMessageSerializer _inner = new(system);
 
-    /// <inheritdoc/>
     public override int Identifier => 16;
 
-    /// <inheritdoc/>
     public override string Manifest(object o) => RequireAllowed(_inner.Manifest(o));
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj)
     {
         Manifest(obj);
         return _inner.ToBinary(obj);
     }
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, string manifest)
     {
         RequireAllowed(manifest);
@@ -151,16 +139,12 @@ public sealed class WatchMessages(ExtendedActorSystem system) : Serializer(syste
 {
     private readonly SystemMessageSerializer _inner = new(system);
 
-    /// <inheritdoc/>
     public override int Identifier => 22;
 
-    /// <inheritdoc/>
     public override bool IncludeManifest => true;
 
-    /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => _inner.ToBinary(obj);
 
-    /// <inheritdoc/>
     public override object FromBinary(byte[] bytes, Type type) =>
         type == typeof(Watch) || type == typeof(Unwatch) || type == typeof(DeathWatchNotification)
             ? _inner.FromBinary(bytes, type)

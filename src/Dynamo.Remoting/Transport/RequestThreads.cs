@@ -68,7 +68,6 @@ public sealed class RequestThreads : ExecutorService
     internal static void Register(Settings system, string dispatcher, RequestThreads threads) =>
         s_pools.GetOrCreateValue(system)[dispatcher] = threads;
 
-    /// <inheritdoc/>
     public override void Execute(IRunnable run)
     {
         Wakeup? woken = null;
@@ -105,7 +104,6 @@ public sealed class RequestThreads : ExecutorService
         }
     }
 
-    /// <inheritdoc/>
     public override void Shutdown()
     {
         lock (_lock)

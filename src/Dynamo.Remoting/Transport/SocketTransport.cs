@@ -64,10 +64,8 @@ public sealed class SocketTransport : Transport
         SchemeIdentifier = _settings.Tls is null ? "tcp" : "ssl.tcp";
     }
 
-    /// <inheritdoc/>
     public override bool IsResponsibleFor(Address remote) => true;
 
-    /// <inheritdoc/>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         try
@@ -93,7 +91,6 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    /// <inheritdoc/>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         if (_isShutDown) throw new InvalidAssociationException("The transport has been shut down.");
@@ -126,7 +123,6 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    /// <inheritdoc/>
     public override Task<bool> Shutdown()
     {
         _isShutDown = true;

@@ -9,10 +9,8 @@ namespace Dynamo.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicasConverge : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "replicas converge";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.AllKeys)
@@ -72,10 +70,8 @@ public sealed class ReplicasConverge : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PreferenceListsAgree : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "preference lists agree";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         if (history.ViewsAtTheEnd.Count == 0) return;
@@ -137,10 +133,8 @@ public sealed class PreferenceListsAgree : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NobodyElseHoldsRows : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "nobody else holds rows";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.AllKeys)
@@ -158,10 +152,8 @@ public sealed class NobodyElseHoldsRows : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HintsReachTheirOwner : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "hints reach their owner";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         var models = new Dictionary<KeyHistory, CausalModel>();
@@ -199,10 +191,8 @@ public sealed class HintsReachTheirOwner : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ContextsCoverWhatWasRead : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "contexts cover what was read";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -262,10 +252,8 @@ public sealed class ContextsCoverWhatWasRead : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SiblingsAreBounded : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "siblings are bounded";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -285,10 +273,8 @@ public sealed class SiblingsAreBounded : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WrongClocksAreKnown : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "wrong clocks are known";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var clock in history.Clocks)
@@ -319,10 +305,8 @@ public sealed class WrongClocksAreKnown : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StormsDoNotHurt : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "storms do not hurt";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         if (history.Storm is not { } measure) return;
@@ -347,10 +331,8 @@ public sealed class StormsDoNotHurt : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WhatStaysIsFound : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "what stays is found";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)

@@ -15,10 +15,8 @@ namespace Dynamo.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedWritesSurvive : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "acknowledged writes survive";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -51,10 +49,8 @@ public sealed class AcknowledgedWritesSurvive : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedWritesAreDurable : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "acknowledged writes are durable";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var write in history.Operations)
@@ -71,10 +67,8 @@ public sealed class AcknowledgedWritesAreDurable : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcknowledgedValuesStay : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "acknowledged values stay";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -99,10 +93,8 @@ public sealed class AcknowledgedValuesStay : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LatestWriteWins : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "the latest write wins";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -125,10 +117,8 @@ public sealed class LatestWriteWins : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DotsAreIssuedOnce : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "dots are issued once";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.AllKeys)
@@ -154,10 +144,8 @@ public sealed class DotsAreIssuedOnce : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ChangesCountOnce : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "changes count once";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         var committed = new List<MembershipChange>(history.ChangesCommitted);
@@ -178,10 +166,8 @@ public sealed class ChangesCountOnce : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CountersCountOnce : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "counters count once";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.AllKeys)

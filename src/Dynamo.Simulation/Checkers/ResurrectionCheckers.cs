@@ -10,10 +10,8 @@ namespace Dynamo.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NothingIsResurrected : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "nothing is resurrected";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -43,10 +41,8 @@ public sealed class NothingIsResurrected : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplacedValuesStayAway : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "replaced values stay away";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -78,10 +74,8 @@ public sealed class ReplacedValuesStayAway : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RemovedPlacesStayAway : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "removed elements stay away";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var data in history.DataTypes)
@@ -116,10 +110,8 @@ public sealed class RemovedPlacesStayAway : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NoPhantoms : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "no phantoms";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)
@@ -149,10 +141,8 @@ public sealed class NoPhantoms : Checker
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ValuesEndInTime : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "values end in time";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var key in history.Keys)

@@ -14,10 +14,8 @@ namespace Dynamo.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SearchesFindWhatIsThere : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "searches find what is there";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         if (history.Searches.Count == 0) return;

@@ -20,10 +20,8 @@ namespace Dynamo.Simulation;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SetsAndMapsMerge : Checker
 {
-    /// <inheritdoc/>
     public override string Name => "sets and maps merge";
 
-    /// <inheritdoc/>
     public override void Check(RunHistory history, Verdict verdict)
     {
         foreach (var data in history.DataTypes)

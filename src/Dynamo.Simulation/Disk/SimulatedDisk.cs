@@ -46,18 +46,15 @@ internal sealed class SimulatedDisk : INodeStore
     /// <summary>Whether any writes are not yet synced.</summary>
     public bool HasQueuedWrites => _waiting.Count > 0;
 
-    /// <inheritdoc/>
     public int Backlog => _waiting.Count - _inFlight;
 
     /// <summary>The capacity of the write buffer, in writes; 0 for an unbuffered store.</summary>
     public int BufferWrites { get; init; }
 
-    /// <inheritdoc/>
     public StoreBuffer Buffer => BufferWrites == 0 ? StoreBuffer.None
         : _waiting.Count(static write => write.Changes.Count > 0) < BufferWrites ? StoreBuffer.Open
         : StoreBuffer.Full;
 
-    /// <inheritdoc/>
     public long FailedTransactions => _mutant?.OnFailures(_failures) ?? _failures;
 
     /// <summary>Whether syncs report success but leave the data in a volatile cache.</summary>

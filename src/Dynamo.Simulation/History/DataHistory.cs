@@ -51,7 +51,6 @@ internal sealed class DataOperation
 
     public bool IsAcknowledged => !Steps.IsEmpty && Outcome is Stored;
 
-    /// <inheritdoc/>
     public override string ToString() => $"{(Steps.IsEmpty ? "read" : "update")} {Id} by {Client}";
 }
 
@@ -62,7 +61,6 @@ internal sealed class DataOperation
 /// <param name="Delta">The amount added to a counter.</param>
 internal sealed record DataStep(DataPath Path, bool IsRemove, string Text = "", long Delta = 0)
 {
-    /// <inheritdoc/>
     public override string ToString() => Delta != 0 ? $"{Delta}" : Text.Length > 0 ? Text : "an element";
 }
 

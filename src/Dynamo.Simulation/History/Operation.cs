@@ -122,7 +122,6 @@ public sealed class Operation
     public static int IdOf(Value? value) =>
         value is not null && int.TryParse(value.Body.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : 0;
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Kind} {Id} of {Key} by {Client}";
 }
 
@@ -170,7 +169,6 @@ public sealed class VersionSeen
     /// </summary>
     public bool WasReaped { get; set; }
 
-    /// <inheritdoc/>
     public override string ToString() =>
         Sibling.IsTombstone ? $"tombstone {Dot}" : Put == 0 ? $"entry {Dot}" : $"version {Put} {Dot}";
 }

@@ -147,7 +147,6 @@ public sealed class HintStay
     /// <summary>Whether it was still undelivered when no hints were left in the cluster.</summary>
     public bool WasMissed { get; set; }
 
-    /// <inheritdoc/>
     public override string ToString() => $"the hint for {Owner} at {Holder} of {Key} ({Clock})";
 }
 
@@ -195,6 +194,5 @@ public sealed record SearchSeen(string Bucket, string Field, string From, string
     /// <summary>The terms and key names, in the order returned.</summary>
     public required IReadOnlyList<(string Term, string Name)> Found { get; init; }
 
-    /// <inheritdoc/>
     public override string ToString() => $"the search for {Field} {From}..{To} in {Bucket} at {Began / 1e6:F6}";
 }

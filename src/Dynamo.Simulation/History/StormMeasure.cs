@@ -65,7 +65,6 @@ public sealed class LatencyWindow
         return TimeSpan.FromMicroseconds(_latencies[Math.Max(0, (int)Math.Ceiling(share * _latencies.Count) - 1)]);
     }
 
-    /// <inheritdoc/>
     public override string ToString() =>
         $"p50 {Percentile(0.5).TotalMilliseconds:F2} ms, p99 {Percentile(0.99).TotalMilliseconds:F2} ms, "
         + $"p99.9 {Percentile(0.999).TotalMilliseconds:F2} ms of {Answered} requests, {Failed} failed";

@@ -9,13 +9,10 @@ public sealed partial class SqliteEngine
     private readonly ConcurrentQueue<(PartitionId Partition, Key? Key)> _discarded = new();
     private volatile int _partitionCount;
 
-    /// <inheritdoc/>
     public bool IsDamaged => _damage is not null;
 
-    /// <inheritdoc/>
     public void SetPartitionCount(int count) => _partitionCount = count;
 
-    /// <inheritdoc/>
     public IReadOnlyList<(PartitionId Partition, Key? Key)> TakeDiscardedRows()
     {
         if (_discarded.IsEmpty) return [];

@@ -5,10 +5,8 @@ namespace Dynamo.Storage;
 // Secondary index queries and repair.
 public sealed partial class SqliteEngine
 {
-    /// <inheritdoc/>
     public long KeysToIndex => _migrator.KeysLeft;
 
-    /// <inheritdoc/>
     /// <remarks>
     /// An index row whose record lacks the term is skipped and repaired in the background. A corrupt record keeps its
     /// index rows until it is replaced; they are returned with <see cref="IndexRow.Versions"/> 0.
@@ -24,7 +22,6 @@ public sealed partial class SqliteEngine
         return page;
     }
 
-    /// <inheritdoc/>
     public bool MendIndex(PartitionId partition, Key key) =>
         !Query(reader => reader.IsIndexed(partition, key)) && _writer.RunMaintenance(connection => connection.Rewrite(partition, key)) is null;
 }

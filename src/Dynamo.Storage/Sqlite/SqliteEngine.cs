@@ -66,16 +66,12 @@ public sealed partial class SqliteEngine : IStorageEngine
     /// <summary>The data directory.</summary>
     public string Folder => Path.GetDirectoryName(_path)!;
 
-    /// <inheritdoc/>
     public string Name => _isBuffered ? "buffered" : "sqlite";
 
-    /// <inheritdoc/>
     public int Backlog => _writer.Queue.Backlog;
 
-    /// <inheritdoc/>
     public StoreBuffer Buffer => _writer.Queue.Buffer;
 
-    /// <inheritdoc/>
     /// <remarks>Corruption found by a read is reported until the store is reopened.</remarks>
     public string? Error => _writer.Error ?? _damage;
 
@@ -121,10 +117,8 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public long FailedTransactions => _writer.Queue.Failures.Count;
 
-    /// <inheritdoc/>
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf = null)
     {
         ArgumentNullException.ThrowIfNull(changes);
@@ -132,13 +126,10 @@ public sealed partial class SqliteEngine : IStorageEngine
         _writer.Queue.Enqueue(changes, done, asOf);
     }
 
-    /// <inheritdoc/>
     public StoreRead Read(PartitionId partition, Key key) => Read(partition, key, null);
 
-    /// <inheritdoc/>
     public StoreRead ReadOutline(PartitionId partition, Key key) => Read(partition, key, 0);
 
-    /// <inheritdoc/>
     public StoreRead ReadOutline(PartitionId partition, Key key, int longerThan) => Read(partition, key, longerThan);
 
     // A record larger than longerThan bytes may be returned as version metadata only; null always reads the values.
@@ -158,22 +149,18 @@ public sealed partial class SqliteEngine : IStorageEngine
             : ReadRow(row, longerThan);
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) =>
         Scan(partition, after, limit, metadataOnly: false);
 
-    /// <inheritdoc/>
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
     {
         var pending = PendingRecords(partition, KeyRange.OfRows(whole, after));
         return Query(reader => reader.ReadRows(partition, whole, after, pending, limit, MaxPageBytes, take));
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, StoredRecord Stored)> ScanOutlines(PartitionId partition, Key? after, int limit) =>
         Scan(partition, after, limit, metadataOnly: true);
 
-    /// <inheritdoc/>
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(
         PartitionId partition, string? bucket, Key? after, int limit)
     {
@@ -190,7 +177,6 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<PartitionId> Partitions()
     {
         var added = new HashSet<PartitionId>();
@@ -207,21 +193,17 @@ public sealed partial class SqliteEngine : IStorageEngine
         return [.. partitions];
     }
 
-    /// <inheritdoc/>
     /// <remarks>As of the last commit.</remarks>
     public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes() => _sizes.All();
 
-    /// <inheritdoc/>
     public GenerationLease? Lease(PartitionId partition) =>
         _overlay.Leases.Newest(partition)?.Change is StoreChange.PutLease put
             ? put.Lease
             : Query(reader => reader.Lease(partition));
 
-    /// <inheritdoc/>
     public ReadOnlyMemory<byte>? Cell(string name) =>
         _overlay.Cells.Newest(name)?.Change is StoreChange.PutCell put ? put.Bytes : Query(reader => reader.Cell(name));
 
-    /// <inheritdoc/>
     /// <remarks>Records and tombstones are as of the last commit.</remarks>
     public StoreCounts Counts()
     {
@@ -229,7 +211,6 @@ public sealed partial class SqliteEngine : IStorageEngine
         return new StoreCounts(records, tombstones, CountPartitions());
     }
 
-    /// <inheritdoc/>
     public StoreMeasures Measures()
     {
         var (hits, misses, cached) = _cache.Measures;
@@ -239,13 +220,10 @@ public sealed partial class SqliteEngine : IStorageEngine
         };
     }
 
-    /// <inheritdoc/>
     public void Watch(Action<TimeSpan, int> committed) => _writer.Metrics.Watcher = committed;
 
-    /// <inheritdoc/>
     public void AnswerThrough(Action<Action> lend) => _writer.Callbacks.SetDispatcher(lend);
 
-    /// <inheritdoc/>
     /// <remarks>Completes all queued writes first, so it must not be called from a write's callback.</remarks>
     public void Dispose()
     {
@@ -320,7 +298,6 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     // Hints.
 
-    /// <inheritdoc/>
     public Hint? ReadHint(NodeId owner, Key key)
     {
         if (!_hintCounts.MayHave(key)) return null;
@@ -334,7 +311,6 @@ public sealed partial class SqliteEngine : IStorageEngine
         });
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> HintsFor(Key key)
     {
         if (!_hintCounts.MayHave(key)) return [];
@@ -345,11 +321,9 @@ public sealed partial class SqliteEngine : IStorageEngine
         return found;
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHints(NodeId owner, Key? after, int limit) =>
         ScanHints(owner, new KeyRange(null, after), limit);
 
-    /// <inheritdoc/>
     public IReadOnlyList<Hint> ScanHintsOf(Key whole, NodeId owner, Key after, int limit) =>
         ScanHints(owner, KeyRange.OfRows(whole, after), limit);
 
@@ -371,13 +345,10 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
-    /// <inheritdoc/>
     public long HintCount(NodeId owner) => _hintCounts.Of(owner);
 
-    /// <inheritdoc/>
     public IReadOnlyList<NodeId> HintOwners() => _hintCounts.Owners();
 
-    /// <inheritdoc/>
     public ulong NextHintStamp() => Interlocked.Increment(ref _lastHintStamp);
 
     // A corrupt hint can never be delivered and would be counted forever. Its owner gets the record by anti-entropy.

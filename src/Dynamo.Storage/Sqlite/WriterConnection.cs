@@ -63,7 +63,6 @@ internal sealed class WriterConnection : Connection
     /// <summary>The number of log syncs made through <see cref="LogShim"/>.</summary>
     public long LogSyncs => _shim?.Syncs ?? 0;
 
-    /// <inheritdoc/>
     public override void Dispose()
     {
         _shim?.Dispose();
