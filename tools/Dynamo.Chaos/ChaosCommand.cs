@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Dynamo.Chaos.Beds;
+using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
 
 namespace Dynamo.Chaos;
@@ -31,6 +32,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --faults kill,partition          only these
           ./build.sh chaos --linked                         two linked clusters; each fault happens to one, or to their link
           ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
+          ./build.sh chaos --consistent --minutes 5         check that the keys of a consistent bucket type are linearizable
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
         Network namespaces and small disks require root; otherwise the nodes run on 127.0.0.1, and unsupported
@@ -46,6 +48,16 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _linked = new("--linked") { Description = $"Also run a linked cluster of {LinkedNodes} nodes." };
     private readonly Option<bool> _setTest = new("--set-test") { Description = "Run Jepsen's set test instead." };
     private readonly Option<int> _adds = new("--adds") { Description = "Number of adds in the set test: 100 to 10000.", DefaultValueFactory = static _ => 2000 };
+    private readonly Option<bool> _consistent = new("--consistent")
+    {
+        Description = "Use a consistent bucket type, and check linearizability and a compare-and-set counter.",
+    };
+
+    private readonly Option<int> _increments = new("--increments")
+    {
+        Description = "The increments in each counter test of --consistent: 100 to 100000.", DefaultValueFactory = static _ => 10_000,
+    };
+
     private readonly Option<int> _longValues = new("--long-values")
     {
         Description = "Make one HTTP put in 16 up to this large: 0 to 500000.", HelpName = "BYTES",
@@ -67,7 +79,7 @@ internal sealed class ChaosCommand : RootCommand
     public ChaosCommand()
         : base("Inject faults into node processes under load and check that no data is lost.")
     {
-        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
+        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -92,6 +104,7 @@ internal sealed class ChaosCommand : RootCommand
             Log($"{options.Nodes}{(options.LinkedNodes > 0 ? $" and {options.LinkedNodes} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
             var report = parse.GetValue(_setTest)
                 ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
+                : parse.GetValue(_consistent) ? await ConsistentRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : await ChaosRun.Run(options, bed, place.Path, Log, cancel.Token);
             await File.WriteAllTextAsync(Path.Combine(options.Histories, "report.json"), report.ToJson(), CancellationToken.None);
             if (options.Json) Console.WriteLine(report.ToJson());
@@ -129,13 +142,17 @@ internal sealed class ChaosCommand : RootCommand
     private ChaosOptions? Read(ParseResult parse, out string? error)
     {
         var (minutes, nodes, adds) = (parse.GetValue(_minutes), parse.GetValue(_nodes), parse.GetValue(_adds));
-        var linked = parse.GetValue(_linked);
+        var (linked, consistent) = (parse.GetValue(_linked), parse.GetValue(_consistent));
         var names = parse.GetValue(_faults)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // "stop" is an alias.
         error = (minutes is < 0.5 or > 240 || double.IsNaN(minutes)) ? "--minutes must be 0.5 to 240."
             : nodes is < 3 or > 9 ? "--nodes must be 3 to 9."
             : adds is < 100 or > 10_000 ? "--adds must be 100 to 10000."
             : parse.GetValue(_longValues) is < 0 or > 500_000 ? "--long-values must be at most 500000."
+            : parse.GetValue(_increments) is < 100 or > 100_000 ? "--increments must be 100 to 100000."
+            : consistent && (linked || parse.GetValue(_setTest) || parse.GetValue(_longValues) > 0)
+                ? "--consistent cannot be combined with --linked, --set-test or --long-values."
+            : !consistent && names?.Any(static n => IsSame(ClockSkewFault.Name, n)) == true ? $"The fault {ClockSkewFault.Name} needs --consistent."
             : names is [] ? "--faults requires at least one fault."
             : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"Unknown fault {unknown}; --help lists them."
             : linked && parse.GetValue(_setTest) ? "--set-test cannot be combined with --linked."
@@ -153,7 +170,8 @@ internal sealed class ChaosCommand : RootCommand
             Nodes = nodes,
             LinkedNodes = linked ? LinkedNodes : 0,
             Seed = seed,
-            Faults = [.. Fault.All.Where(f => names?.Any(n => IsSame(f.Name, n)) ?? (linked || !f.Link))],
+            Faults = [.. Fault.All.Where(f => names?.Any(n => IsSame(f.Name, n)) ?? ((linked || !f.Link) && (consistent || !f.Clock)))],
+            Increments = parse.GetValue(_increments),
             Histories = Directory.CreateDirectory(folder).FullName,
             NodeProgram = parse.GetValue(_node)!,
             ClientProgram = parse.GetValue(_client),

@@ -26,6 +26,9 @@ internal sealed record ChaosOptions
     /// <summary>The nodes' storage engine: "sqlite" or "akka-persistence".</summary>
     public string Engine { get; init; } = "sqlite";
 
+    /// <summary>The number of increments in each counter test of a consistent run.</summary>
+    public int Increments { get; init; }
+
     /// <summary>The directory for histories, logs and the report.</summary>
     public required string Histories { get; init; }
 

@@ -1,5 +1,6 @@
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Checkers;
+using Dynamo.Chaos.Faults;
 using Dynamo.Core;
 using Dynamo.Testing.Load;
 
@@ -23,10 +24,7 @@ internal static class ChaosRun
             // A journal, two snapshots and the final conversion need more space than one database.
             diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.LinkedNodes);
         fleet.Engine = options.Engine;
-        var choices = options.Faults
-            .Where(f => (!f.Network || bed.Switch is not null) && (!f.Disk || fleet.Disk(0).CanBeFilled)).ToList();
-        foreach (var left in options.Faults.Except(choices)) log($"Skipping a fault that this machine does not support: {left.Name}.");
-        if (choices.Count == 0) throw new ChaosException("This machine supports none of the selected faults.");
+        var choices = Fault.Possible(options.Faults, fleet, log);
         int[] all = [.. Enumerable.Range(0, fleet.Count)];
         foreach (var node in all) fleet.Start(node);
         await fleet.WhenConnected(cancel);

@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
+using Dynamo.Chaos.Faults;
 using Dynamo.Core;
 
 namespace Dynamo.Chaos;
@@ -45,6 +46,7 @@ internal sealed class Fleet : IDisposable
         int[] all = [.. Enumerable.Range(0, nodes)];
         Clusters = linkedNodes == 0 ? [all] : [all[..^linkedNodes], all[^linkedNodes..]];
         _processes = new Process?[nodes];
+        ClockOffsets = new TimeSpan[nodes];
         _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
         _http = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(5) };
     }
@@ -75,6 +77,9 @@ internal sealed class Fleet : IDisposable
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; } = "sqlite";
 
+    /// <summary>The offset of each node's wall clock from its next start on.</summary>
+    public TimeSpan[] ClockOffsets { get; }
+
     /// <summary>A node's disk.</summary>
     public SmallDisk Disk(int node) => _disks[node];
 
@@ -85,7 +90,7 @@ internal sealed class Fleet : IDisposable
     public void Start(int node)
     {
         _processes[node]?.Dispose();
-        var command = _bed.Command(node, ["dotnet", .. Arguments(node)]);
+        var command = _bed.Command(node, [.. ClockSkewFault.Prefix(ClockOffsets[node]), "dotnet", .. Arguments(node)]);
         var process = new Process
         {
             StartInfo = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true },
@@ -252,12 +257,13 @@ internal sealed class Fleet : IDisposable
     /// <summary>
     /// Creates a bucket type with JSON properties in every cluster and waits until all nodes have it.
     /// </summary>
-    public async Task MakeType(string name, string properties, CancellationToken cancel)
+    /// <remarks>A consistent type needs no activation.</remarks>
+    public async Task MakeType(string name, string properties, CancellationToken cancel, bool needsActivation = true)
     {
         foreach (var cluster in Clusters)
         {
             await Change(cluster[0], "create", $$"""{"type":"{{name}}","props":{{properties}}}""");
-            await Change(cluster[0], "activate", $$"""{"type":"{{name}}"}""");
+            if (needsActivation) await Change(cluster[0], "activate", $$"""{"type":"{{name}}"}""");
         }
 
         for (var node = 0; node < Count; node++)

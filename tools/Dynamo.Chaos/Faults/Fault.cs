@@ -20,6 +20,8 @@ internal abstract class Fault
         new("full-disk", "one node's disk is full", (fleet, random) => new FullDiskFault(PickNodes(fleet, random, 1)[0]), Disk: true),
         new("link", "no packet passes between two linked clusters", static (fleet, _) => new CutFault(fleet.Clusters[1], bothWays: true), Network: true, Link: true, Times: 2),
         new("link-pause", "the link of two clusters is paused and resumed", static (_, _) => new LinkPauseFault(), Link: true),
+        new(ClockSkewFault.Name, "one node is restarted with its clock off by 10 to 25 s (needs --consistent and libfaketime)",
+            (fleet, random) => new ClockSkewFault(PickNodes(fleet, random, 1)[0], ClockSkewFault.Draw(random)), Clock: true),
     ];
 
     /// <summary>The fault and the affected nodes, for the report.</summary>
@@ -41,6 +43,16 @@ internal abstract class Fault
 
     /// <summary>Violations that the fault itself observed, outside the client histories.</summary>
     public virtual IReadOnlyList<string> Findings => [];
+
+    /// <summary>Returns the kinds that this machine supports, and logs the others.</summary>
+    /// <exception cref="ChaosException">It supports none of them.</exception>
+    public static List<FaultChoice> Possible(IReadOnlyList<FaultChoice> wanted, Fleet fleet, Action<string> log)
+    {
+        var choices = wanted.Where(f => (!f.Network || fleet.Testbed.Switch is not null)
+            && (!f.Disk || fleet.Disk(0).CanBeFilled) && (!f.Clock || ClockSkewFault.Library is not null)).ToList();
+        foreach (var left in wanted.Except(choices)) log($"Skipping a fault that this machine does not support: {left.Name}.");
+        return choices.Count > 0 ? choices : throw new ChaosException("This machine supports none of the selected faults.");
+    }
 
     /// <summary>Injects the fault.</summary>
     public abstract Task Begin(Fleet fleet, CancellationToken cancel);
@@ -74,5 +86,7 @@ internal abstract class Fault
 /// <param name="Disk">Whether it needs disks that can be filled.</param>
 /// <param name="Link">Whether it needs two linked clusters.</param>
 /// <param name="Times">Its frequency relative to other faults.</param>
+/// <param name="Clock">Whether it shifts a clock, which only the checks of a consistent run allow for.</param>
 internal sealed record FaultChoice(
-    string Name, string Description, Func<Fleet, Prng, Fault> Draw, bool Network = false, bool Disk = false, bool Link = false, int Times = 1);
+    string Name, string Description, Func<Fleet, Prng, Fault> Draw, bool Network = false, bool Disk = false, bool Link = false, int Times = 1,
+    bool Clock = false);
