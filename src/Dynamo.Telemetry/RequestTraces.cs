@@ -25,6 +25,8 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
         {
             GetRequest get => ("dynamo.get", get.Key.Bucket, get.Key),
             PutRequest put => ("dynamo.put", put.Key.Bucket, put.Key),
+            ConsistentWriteRequest write =>
+                (write.Value is null ? "dynamo.delete" : "dynamo.put", write.Key.Bucket, write.Key),
             DeleteRequest delete => ("dynamo.delete", delete.Key.Bucket, delete.Key),
             IncrementRequest increment => ("dynamo.increment", increment.Key.Bucket, increment.Key),
             OwnerReadRequest read => ("dynamo.owner_get", read.Key.Bucket, read.Key),

@@ -49,6 +49,9 @@ public sealed partial class VirtualCluster
     /// <summary>Per-node overrides of the format level, applied at the node's next start.</summary>
     public Dictionary<NodeId, int> FormatLevels { get; } = [];
 
+    /// <summary>Per-node values of <see cref="NodeSettings.UnsyncedSetting"/>, applied at the next start.</summary>
+    public Dictionary<NodeId, string> UnsyncedSettings { get; } = [];
+
     /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Scheduler"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
@@ -206,6 +209,7 @@ public sealed partial class VirtualCluster
     {
         var node = _nodes[self];
         var settings = FormatLevels.TryGetValue(self, out var level) ? _settings with { FormatLevel = level } : _settings;
+        settings = settings with { UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self) };
         node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup) { Scheduler = mail => Mail(self, mail) };
         Step(self, (machine, effects) => machine.Start(Now, effects));
     }

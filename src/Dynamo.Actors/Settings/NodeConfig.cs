@@ -155,7 +155,11 @@ public sealed record NodeConfig
         var memory = engine == "memory";
         var storage = ReadStorage(reader, isBuffered: engine == "buffered");
         var akka = ReadAkka(reader, self, errors);
-        var settings = ReadSettings(reader, errors);
+        var settings = ReadSettings(reader, errors) with
+        {
+            UnsyncedSetting = memory ? "dynamo.storage.engine = memory"
+                : !persistence.IsSelected && storage.Sync != SyncMode.Full ? "dynamo.storage.sync = process" : null,
+        };
         if (akka is not null) akka = akka with { Settings = settings };
         var (token, tokenFile, tokens) = TokenSetting.Read(reader, errors);
         var httpCertificate = ReadCertificate(reader, "dynamo.http.tls", errors);

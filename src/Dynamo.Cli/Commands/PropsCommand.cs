@@ -21,6 +21,8 @@ internal static class PropsCommand
           last_write_wins  whether the latest write replaces all others (false)
           replicate        whether writes are replicated to a linked cluster (true)
           ttl              default time to live of values, such as 20m; 0 for no expiry (0)
+          watch            whether clients may watch the bucket for changes (false)
+          consistent       whether keys are linearizable; only when a bucket type is created (false)
 
         Examples:
           dynamo props set carts n_val=5 w=all allow_mult=true

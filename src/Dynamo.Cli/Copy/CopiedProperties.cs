@@ -52,7 +52,7 @@ internal static class CopiedProperties
 
     /// <summary>Returns a property's value, including the defaults that nodes omit.</summary>
     public static JsonNode? ValueOf(JsonObject properties, string name) =>
-        properties[name] ?? name switch { "ttl" => 0, "replicate" => (JsonNode)true, _ => null };
+        properties[name] ?? name switch { "ttl" => 0, "replicate" => (JsonNode)true, "watch" => false, _ => null };
 
     /// <summary>Returns the properties with an omitted default written out, for comparisons.</summary>
     public static JsonObject WithDefault(JsonObject properties, string name)

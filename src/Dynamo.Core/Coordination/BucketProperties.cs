@@ -7,6 +7,9 @@ public sealed partial record BucketProperties
     /// <summary>The largest <see cref="NVal"/>.</summary>
     public const int MaxNVal = 16;
 
+    /// <summary>The protocol level (<see cref="FormatLevel"/>) that introduced <see cref="Watch"/>.</summary>
+    internal const int WatchLevel = 6;
+
     public static readonly BucketProperties Standard = new();
 
     /// <summary>The replication factor N: the number of replicas of each key, 1 to 16. The default is 3.</summary>
@@ -58,6 +61,17 @@ public sealed partial record BucketProperties
     /// <summary>Whether writes are replicated over a <see cref="ClusterLink"/>. The default is true.</summary>
     public bool Replicate { get; init; } = true;
 
+    /// <summary>Whether clients may watch the bucket for changes. The default is false.</summary>
+    public bool Watch { get; init; }
+
+    /// <summary>Whether gets, puts and deletes are linearizable. The default is false.</summary>
+    /// <remarks>
+    /// It is set when the bucket type is created and cannot be changed, and it fixes <see cref="NVal"/>, 1 to 7. Such
+    /// buckets are written with <see cref="ConsistentWriteRequest"/>, ignore the quorum and conflict settings, and are
+    /// not replicated to a linked cluster.
+    /// </remarks>
+    public bool Consistent { get; init; }
+
     /// <summary>Whether conflicts are resolved by timestamp instead of being returned as siblings.</summary>
     public bool IsLastWriteWins => LastWriteWins || !AllowMult;
 
@@ -73,6 +87,9 @@ public sealed partial record BucketProperties
     internal DynamoError? Validate()
     {
         if (NVal is < 1 or > MaxNVal) return DynamoError.Invalid($"n_val is {NVal}; it must be 1 to {MaxNVal}.");
+        if (Consistent && ConsistentType.ValidateNVal(NVal) is { } tooMany) return tooMany;
+        if (Consistent && DataType is not null)
+            return DynamoError.Invalid("A consistent bucket type cannot have a datatype.");
         if (DataType is { } kind && !DataKinds.IsOfBuckets(kind))
             return DynamoError.Invalid("A bucket's datatype must be one of counter, set, map, hll and gset.");
         if (DataType is not null && IsLastWriteWins) return DynamoError.Invalid(DataTypes.NeedsSiblings);

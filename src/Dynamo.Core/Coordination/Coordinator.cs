@@ -288,6 +288,7 @@ public sealed class Coordinator : INodeMachine
 
     private InFlightRequest CreateInFlight(ClientRequest request, RequestOrigin origin) => request switch
     {
+        ConsistentWriteRequest or AcceptLossRequest => new InFlightUnserved(_node, origin),
         GetRequest get => new InFlightGet(_node, origin, get),
         OwnerReadRequest read => new InFlightOwnerRead(_node, origin, read),
         UpdateRequest update => new InFlightUpdate(_node, origin, update),
@@ -334,11 +335,12 @@ public sealed class Coordinator : INodeMachine
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
-        if ((BucketTypes.Reject(request, View) ?? FindRequest.Reject(request, View.Rings)
+        if ((BucketTypes.Reject(request, View) ?? ConsistentRequests.Reject(request, View)
+            ?? FindRequest.Reject(request, View.Rings)
             ?? Expiry.Reject(request, View.Rings) ?? DataTypes.Reject(request, View, _settings)) is { } rejection)
             return rejection;
         if (request is MergeRequest merge) return MergeRequest.Reject(merge, View, _settings);
-        if (request is not PutRequest { Value: { } value }) return null;
+        if (((request as PutRequest)?.Value ?? (request as ConsistentWriteRequest)?.Value) is not { } value) return null;
         if (value.Body.Length > _settings.MaxValueBytes)
             return new TooLarge($"The value has {value.Body.Length} bytes; at most {_settings.MaxValueBytes} are allowed.");
         return value.Validate() is { } error ? new BadRequest(error.Message) : null;
@@ -349,6 +351,8 @@ public sealed class Coordinator : INodeMachine
         GetRequest get => get.Options.Timeout,
         OwnerReadRequest read => read.Options.Timeout,
         PutRequest put => put.Options.Timeout,
+        ConsistentWriteRequest write => write.Options.Timeout,
+        AcceptLossRequest accept => accept.Timeout,
         UpdateRequest update => update.Options.Timeout,
         DeleteRequest delete => delete.Options.Timeout ?? delete.ReadOptions.Timeout,
         IncrementRequest increment => increment.Options.Timeout,

@@ -25,6 +25,8 @@ public static partial class Expiry
     /// <summary>Returns the rejection for a request whose TTL is invalid or unsupported, otherwise null.</summary>
     internal static Outcome? Reject(ClientRequest request, RingState? rings) => request switch
     {
+        ConsistentWriteRequest { Options.Ttl: not null } write =>
+            Reject(new PutRequest(write.Key, write.Context, write.Value, write.Options), rings),
         PutRequest { Options.Ttl: { } ttl, Value: not null } =>
             Validate(ttl) is { } invalid ? new BadRequest(invalid.Message)
             : CheckSupported(rings) is { } unsupported ? new NotReady(unsupported.Message)

@@ -89,9 +89,21 @@ public sealed record OwnerRead(ReadQuorum Quorum, ulong Versions, Outcome? Shown
 /// <param name="Siblings">The live versions if <see cref="PutOptions.ReturnBody"/> was set, otherwise empty.</param>
 public sealed record Stored(ReadOnlyMemory<byte> Context, ImmutableArray<Sibling> Siblings) : Outcome
 {
+    /// <summary>The version that a write to a consistent bucket created; 0 for an ordinary bucket.</summary>
+    internal long Version { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => "Stored.";
+}
+
+/// <summary>The result of a <see cref="ConsistentWriteRequest"/> whose condition did not hold.</summary>
+/// <param name="KeyExists">Whether the key had a value when the condition was checked.</param>
+public sealed record ConditionFailed(bool KeyExists) : Outcome
+{
+    public override string Sentence => KeyExists
+        ? "Nothing was written: the key has a value that the condition does not allow."
+        : "Nothing was written: the condition requires a value, and the key has none.";
 }
 
 /// <summary>One page of a key or bucket listing.</summary>

@@ -59,4 +59,7 @@ internal enum ErrorCode
 
     /// <summary>The change is not allowed while the cluster is linked to a remote cluster.</summary>
     ClusterIsLinked,
+
+    /// <summary>The change conflicts with the rules of consistent bucket types.</summary>
+    ConsistencyConflict,
 }

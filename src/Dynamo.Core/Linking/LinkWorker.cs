@@ -228,7 +228,7 @@ internal sealed class LinkWorker
         {
             IsSettled = IsSettled(view),
             Partitions = view.Ring.PartitionCount,
-            Properties = ask.SettingsDigest == SettingsDigestOf(view) ? null : view.Properties,
+            Properties = ask.SettingsDigest == SettingsDigestOf(view) ? null : view.Buckets.EntriesForLinkedCluster,
             ContextKeys = _contexts().Keys(),
             RequestedAt = ask.SentAt,
             RespondedAt = now,

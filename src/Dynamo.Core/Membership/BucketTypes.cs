@@ -68,6 +68,7 @@ public static partial class BucketTypes
     {
         GetRequest get => get.Key.Bucket,
         PutRequest put => put.Key.Bucket,
+        ConsistentWriteRequest write => write.Key.Bucket,
         UpdateRequest update => update.Key.Bucket,
         DeleteRequest delete => delete.Key.Bucket,
         IncrementRequest increment => increment.Key.Bucket,

@@ -141,6 +141,9 @@ internal sealed record RingDefinition(
     /// <summary>The linked remote cluster, or null.</summary>
     public ClusterLink? Link { get; init; }
 
+    /// <summary>The consistent bucket types, by name.</summary>
+    public ImmutableSortedDictionary<string, ConsistentType> ConsistentTypes { get; init; } = ConsistentType.None;
+
     /// <summary>Returns the inputs for the initial ring.</summary>
     public static RingDefinition Of(Founding founding) =>
         new(founding, founding.Members.ToImmutableSortedDictionary(static m => m.Node, static m => m), [],

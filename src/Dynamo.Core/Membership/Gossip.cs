@@ -73,11 +73,16 @@ public sealed class Gossip
     /// <summary>Validates a change (null resets the properties) and queues it for the next broadcast.</summary>
     internal DynamoError? QueueChange(string bucket, BucketProperties? properties, RingState rings)
     {
-        var error = rings.NotServingError ?? PropertyChange.Reject(bucket, properties, rings, Buckets);
-        if (error is null)
-            Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
-        return error;
+        if (Validate(bucket, properties, rings) is { } error) return error;
+        if (properties is { Consistent: true }) properties = properties with { Replicate = false };
+        Change(bucket, rings.FormatLevel < DataTypes.Level ? properties?.WithNumericOne() : properties);
+        return null;
     }
+
+    /// <summary>Returns the reason why <see cref="QueueChange"/> would reject a change, or null.</summary>
+    internal DynamoError? Validate(string bucket, BucketProperties? properties, RingState rings) =>
+        rings.NotServingError ?? PropertyChange.Reject(
+            bucket, properties, rings, ConsistentType.Overlay(Buckets, rings.Settled.ConsistentTypes));
 
     /// <summary>Stores and broadcasts the pending changes; the request completes once locally durable.</summary>
     internal RequestId BroadcastChanges(Instant now, Effects effects)

@@ -38,6 +38,7 @@ public sealed partial class Membership
     private readonly LevelNegotiation _level;
     private readonly StoreEpoch _epoch;
     private readonly StoreFill _fill;
+    private readonly VoterIdentity _voter;
     private GainsHeld? _completedTransfers;
 
     /// <summary>Creates the state machine from the node's stored state.</summary>
@@ -55,6 +56,7 @@ public sealed partial class Membership
         var writes = new MembershipWrites();
         _epoch = new StoreEpoch(self, store, writes);
         _fill = new StoreFill(store, writes);
+        _voter = new VoterIdentity(store, writes, entropy);
         _stateStore = new MembershipStore(writes);
         (History, _statuses, var isKnown) = MembershipStore.Load(self, founding, kept);
         _discovery = new MembershipDiscovery(isKnown);
@@ -95,6 +97,15 @@ public sealed partial class Membership
 
     /// <summary>The last known status of each node.</summary>
     public IEnumerable<Standing> Standings => _statuses.Published.Values;
+
+    internal NodeId Self => _self;
+
+    /// <inheritdoc cref="ClusterView.VoterId"/>
+    internal ulong VoterId => _settings.UnsyncedSetting is null ? _voter.Id : 0;
+
+    // The node could forget its votes, in a cluster that has or is getting a consistent bucket type.
+    private bool IsUnfitToVote =>
+        _settings.UnsyncedSetting is not null && !History.Fold().Current.ConsistentTypes.IsEmpty;
 
     private IEnumerable<NodeId> Participants => RingPhases.Participants(History, State);
 
@@ -173,6 +184,23 @@ public sealed partial class Membership
     /// <summary>Commits a plan, or returns the reason why it is rejected.</summary>
     internal DynamoError? CommitPlan(MembershipPlan plan, Effects effects)
     {
+        var error = AddCommit(plan, effects);
+        if (error is null) Staged.Clear();
+        return error;
+    }
+
+    /// <summary>Commits one change and leaves the staged ones, or returns the reason why it is rejected.</summary>
+    internal DynamoError? CommitAlone(MembershipChange change, Effects effects) =>
+        AddCommit(MembershipPlan.OfChanges(History, [change], static _ => null, isReachable: null), effects);
+
+    /// <inheritdoc cref="VoterIdentity.Ensure"/>
+    internal void EnsureVoterId(Effects effects)
+    {
+        if (_settings.UnsyncedSetting is null) _voter.Ensure(effects);
+    }
+
+    private DynamoError? AddCommit(MembershipPlan plan, Effects effects)
+    {
         // No member would accept a commit from this node.
         if (State.NotServingError is { } notServing) return notServing;
         if (!History.Fold().Current.HasMember(_self))
@@ -181,7 +209,6 @@ public sealed partial class Membership
         if (!_discovery.IsKnown && Peers.Any()) return new(ErrorCode.Unavailable, RingState.AskingSentence(_self));
         if (plan.CreateCommit(History, History.Lamport + 1, _self, out var commit) is { } error) return error;
         History = History.Add(commit);
-        Staged.Clear();
         Advance(effects);
         Persist(effects);
         return null;
@@ -210,6 +237,9 @@ public sealed partial class Membership
                 _completedTransfers = held;
                 // A joining node has now synchronized every partition that it will own.
                 return (!State.Settled.HasMember(_self) && OnFilled(effects)) | Advance(effects);
+            case DurabilityQuery:
+                effects.Send(from, new DurabilityReply(_settings.UnsyncedSetting ?? ""));
+                return false;
             case StoreFilled when from == _self:
                 return OnFilled(effects);
             case RequestsEnded ended when from == _self:
@@ -226,6 +256,7 @@ public sealed partial class Membership
     {
         _epoch.OnWritten(id, result);
         _fill.OnWritten(id, result);
+        _voter.OnWritten(id, result);
         if (_level.OnWritten(id, result))
         {
             // Requests may be waiting for the level.
@@ -246,6 +277,7 @@ public sealed partial class Membership
         _discovery.OnGossipRound(now);
         _fill.OnGossipRound(_level.IsKnown, effects);
         _epoch.OnGossipRound(effects);
+        _voter.OnGossipRound();
         if (_stateStore.NeedsRetry) Persist(effects);
         QueryPeers(effects);
         List<NodeId> peers = [.. Peers];
@@ -351,9 +383,11 @@ public sealed partial class Membership
             effects.StartOver(
                 [_stateStore.Encode(History, _statuses, settled), epoch, StoreFill.Change(isUnfilled: true)]);
         // No node waits for a departed one, and a status published now would be trusted if it rejoined.
-        if (!State.HasDeparted)
+        // A joining node that could not vote withholds its acknowledgement, so that it gains no partitions.
+        if (!State.HasDeparted && !(IsUnfitToVote && State.Newcomers.Contains(_self)))
         {
             if (TakesPart(_self)) _epoch.Begin(fold, settled.Number, effects);
+            if (!State.CommittedTypes.IsEmpty) EnsureVoterId(effects);
             var status = RingPhases.NextStatus(History, _statuses, State, NVals(), _completedTransfers, _store);
             if (_statuses.UpdateOwn(status))
             {
@@ -371,6 +405,9 @@ public sealed partial class Membership
         var state = RingPhases.StateOf(History, _statuses, _epoch, _level.IsUnsupported);
         return state with
         {
+            Absence = !IsUnfitToVote || !state.TakesPart ? state.Absence
+                : $"{_self} runs with {_settings.UnsyncedSetting}, but its cluster has consistent bucket types. "
+                    + "Restart it with storage that syncs to disk.",
             IsAsking = (!_discovery.IsKnown || _level.HoldsRequests) && !_discovery.HasTimedOut
                 && RingPhases.Participants(History, state).Any(node => node != _self),
             IsUnfilled = _fill.IsUnfilled,

@@ -16,7 +16,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     // The smallest encoded size: the kind, an origin and a node, both with one-letter names.
     internal const int MinBytes = 7;
 
-    /// <summary>The one or two nodes that the change affects; empty for a link with another cluster.</summary>
+    /// <summary>The one or two nodes that the change affects; empty for a link or a bucket type.</summary>
     public abstract ImmutableArray<NodeId> Names { get; }
 
     /// <summary>The member that hands over its data and leaves, or <c>default</c>.</summary>
@@ -99,6 +99,12 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
         public override ImmutableArray<NodeId> Names => [];
     }
 
+    /// <summary>Creates a consistent bucket type. It is committed on its own, without being staged.</summary>
+    internal sealed record CreateConsistentType(ConsistentType Type, ChangeOrigin Origin) : MembershipChange(Origin)
+    {
+        public override ImmutableArray<NodeId> Names => [];
+    }
+
     /// <summary>Validates the change without regard to the current membership.</summary>
     internal DynamoError? Validate()
     {
@@ -112,6 +118,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
             Weigh weigh => ValidateWeight(weigh.Node, weigh.Weight),
             Link link => link.With.Validate(),
             Unlink unlink => ClusterLink.ValidateName(unlink.Name),
+            CreateConsistentType create => create.Type.Validate(),
             _ => null,
         };
     }
@@ -129,6 +136,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
         Link { With: { IsPaused: true, Name: var name } } => $"the link with {name} pauses",
         Link link => $"the cluster is linked with {link.With.Name}",
         Unlink unlink => $"the link with {unlink.Name} ends",
+        CreateConsistentType create => $"the consistent bucket type {create.Type.Name} is created",
         _ => throw new UnreachableException(),
     };
 
@@ -145,6 +153,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
             Replace => 6,
             Link => 7,
             Unlink => 8,
+            CreateConsistentType => 9,
             _ => throw new UnreachableException(),
         });
         Origin.Write(to);
@@ -164,6 +173,9 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
             case Unlink unlink:
                 to.Text(unlink.Name);
                 break;
+            case CreateConsistentType create:
+                create.Type.Write(to);
+                break;
         }
     }
 
@@ -172,8 +184,8 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
     {
         var kind = from.Byte();
         var origin = ChangeOrigin.Read(ref from);
-        // Link and Unlink name no node.
-        var node = kind is 7 or 8 ? default : from.Node();
+        // Links and bucket types name no node.
+        var node = kind is 7 or 8 or 9 ? default : from.Node();
         MembershipChange? change = kind switch
         {
             1 => new Join(
@@ -184,6 +196,7 @@ public abstract partial record MembershipChange(ChangeOrigin Origin)
             5 => new Weigh(node, from.Count(RingMember.MaxWeight), origin),
             7 => new Link(ClusterLink.Read(ref from), origin),
             8 => new Unlink(from.Text(ChangeOrigin.MaxTextBytes), origin),
+            9 => new CreateConsistentType(ConsistentType.Read(ref from), origin),
             _ => null,
         };
         if (change is null) from.Fail($"Unknown kind of membership change: {kind}.");

@@ -53,7 +53,11 @@ public sealed class MembershipFold
         var steps = ImmutableArray.CreateBuilder<MembershipStep>(history.Commits.Length);
         if (known is not null) steps.AddRange(known.Steps);
         var current = known?.Current ?? initial;
-        var roster = new MembershipRoster(founding, current.Members, LeaversOf(steps)) { Link = current.Link };
+        var roster = new MembershipRoster(founding, current.Members, LeaversOf(steps))
+        {
+            Link = current.Link,
+            ConsistentTypes = current.ConsistentTypes,
+        };
         while (steps.Count < history.Commits.Length)
         {
             var at = steps.Count;

@@ -25,6 +25,9 @@ internal sealed class MembershipRoster
     /// <summary>The linked remote cluster, or null.</summary>
     public ClusterLink? Link { get; set; }
 
+    /// <summary>The consistent bucket types, by name.</summary>
+    public ImmutableSortedDictionary<string, ConsistentType> ConsistentTypes { get; set; } = ConsistentType.None;
+
     /// <summary>Applies changes in order, and returns those that had no effect.</summary>
     public ImmutableArray<IgnoredChange> Apply(ImmutableArray<MembershipChange> changes)
     {
@@ -83,6 +86,11 @@ internal sealed class MembershipRoster
                 if (Link?.Name != name) return new(ErrorCode.NotFound, $"{name} is not linked with this cluster.");
                 Link = null;
                 return null;
+            case MembershipChange.CreateConsistentType { Type: var type }:
+                if (ConsistentTypes.ContainsKey(type.Name))
+                    return new(ErrorCode.AlreadyExists, $"{type.Name} is already a consistent bucket type.");
+                ConsistentTypes = ConsistentTypes.Add(type.Name, type);
+                return null;
             default:
                 throw new UnreachableException();
         }
@@ -91,7 +99,11 @@ internal sealed class MembershipRoster
     /// <summary>Returns the inputs for the next ring, which cover the changes since the last call.</summary>
     public RingDefinition NextDefinition()
     {
-        var definition = new RingDefinition(_founding, _members, _replaced, _sharesChanged) { Link = Link };
+        var definition = new RingDefinition(_founding, _members, _replaced, _sharesChanged)
+        {
+            Link = Link,
+            ConsistentTypes = ConsistentTypes,
+        };
         (_replaced, _sharesChanged) = ([], false);
         return definition;
     }

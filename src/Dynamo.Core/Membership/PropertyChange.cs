@@ -11,12 +11,54 @@ internal static class PropertyChange
         string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
         (properties?.Ttl is null ? null : Expiry.CheckSupported(rings))
             ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Reject(bucket, rings)
-            ?? CheckRw(properties, rings) ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
+            ?? CheckRw(properties, rings) ?? CheckWatch(properties, rings)
+            ?? CheckConsistent(bucket, properties, rings) ?? CheckNewConsistent(bucket, properties, rings, known)
+            ?? BucketTypes.Reject(bucket, properties, rings, known.Entries);
+
+    /// <summary>Returns whether a change asks for a consistent type that this node cannot use yet.</summary>
+    public static bool CreatesConsistentType(string bucket, BucketProperties? properties, RingState rings) =>
+        properties is { Consistent: true } && TypedBucket.IsType(bucket)
+        && !rings.Settled.ConsistentTypes.ContainsKey(TypedBucket.TypeOf(bucket));
+
+    /// <summary>Returns an error if a change contradicts the commit that created a consistent type.</summary>
+    public static DynamoError? CheckConsistent(string bucket, BucketProperties? properties, RingState rings)
+    {
+        if (properties is null || TypedBucket.IsActivation(bucket)
+            || rings.CommittedTypes.GetValueOrDefault(TypedBucket.TypeOf(bucket)) is not { } type) return null;
+        return properties.Consistent && properties.NVal == type.NVal ? null : new(ErrorCode.ConsistencyConflict,
+            $"{type.Name} is a consistent bucket type with n_val {type.NVal}. Neither n_val nor consistent can be "
+            + "changed, for the type or for a bucket: create another type.");
+    }
+
+    private static DynamoError? CheckNewConsistent(
+        string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
+    {
+        var name = TypedBucket.TypeOf(bucket);
+        if (rings.Settled.ConsistentTypes.ContainsKey(name)) return null;
+        var existing = known.Types.GetValueOrDefault(name);
+        if (TypedBucket.IsActivation(bucket))
+            return existing?.Properties.Consistent != true && !rings.CommittedTypes.ContainsKey(name) ? null
+                : new(ErrorCode.Unavailable,
+                    $"The creation of the consistent bucket type {name} has not completed. Create it again.");
+        if (properties is not { Consistent: true }) return null;
+        if (!TypedBucket.IsType(bucket) || name == TypedBucket.Default
+            || existing is { IsActive: true, Properties.Consistent: false })
+            return new(ErrorCode.ConsistencyConflict,
+                "consistent can be set only when a bucket type is created. Create a new type.");
+        return properties.Validate() ?? rings.RequireLevel(ConsistentType.Level,
+            "Consistent bucket types cannot be created until every member runs a version that supports them");
+    }
+
+    private static DynamoError? CheckWatch(BucketProperties? properties, RingState rings) =>
+        properties is not { Watch: true } ? null : rings.RequireLevel(
+            BucketProperties.WatchLevel, "watch cannot be set until every member runs a version that supports it");
 
     // The remote cluster may hold values that were deleted here while the bucket was not replicated.
     private static DynamoError? CheckReplicate(
         string bucket, BucketProperties? properties, RingState rings, PropertyTable known)
     {
+        // A consistent type is never replicated, and has a higher protocol level.
+        if (properties is { Consistent: true }) return null;
         if (properties is { Replicate: false })
             return rings.RequireLevel(
                 ClusterLink.Level, "replicate cannot be set until every member runs a version that supports it");

@@ -39,6 +39,11 @@ internal sealed class PropertyTable
     public bool HasUnreplicatedBuckets =>
         _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
 
+    /// <summary>The entries without the properties that a linked cluster ignores and may be too old to read.</summary>
+    public ImmutableSortedDictionary<string, PropertyEntry> EntriesForLinkedCluster =>
+        field ??= Entries.ToImmutableSortedDictionary(
+            static pair => pair.Key, static pair => pair.Value.ForLinkedCluster(), StringComparer.Ordinal);
+
     public static PropertyTable Of(ImmutableSortedDictionary<string, PropertyEntry> entries)
     {
         entries = entries.WithComparers(StringComparer.Ordinal);
@@ -109,6 +114,13 @@ public sealed record PropertyEntry(ulong Lamport, NodeId Author, BucketPropertie
 {
     /// <summary>The properties that override those of the type; all of them for an untyped bucket.</summary>
     internal PropertyOverrides Overrides { get; init; } = PropertyOverrides.All;
+
+    /// <summary>Returns the entry as a linked cluster at protocol level 5 can read it.</summary>
+    internal PropertyEntry ForLinkedCluster() => this with
+    {
+        Properties = Properties is null ? null : Properties with { Watch = false, Consistent = false },
+        Overrides = Overrides == PropertyOverrides.All ? Overrides : Overrides & ~PropertyOverrides.Watch,
+    };
 
     /// <remarks>The digest breaks ties: a node that crashes before storing an entry reuses its timestamp.</remarks>
     public int CompareTo(PropertyEntry? other)
@@ -182,7 +194,8 @@ internal enum PropertyOverrides : ushort
     RW = 1 << 11,
     DataType = 1 << 12,
     Replicate = 1 << 13,
-    All = (1 << 14) - 1,
+    Watch = 1 << 14,
+    All = (1 << 15) - 1,
 }
 
 /// <summary>Combines a bucket's overrides with the properties of its type.</summary>
@@ -203,14 +216,15 @@ internal static class Inheritance
         | (x.Ttl != y.Ttl ? PropertyOverrides.Ttl : 0)
         | (x.RW != y.RW ? PropertyOverrides.RW : 0)
         | (x.DataType != y.DataType ? PropertyOverrides.DataType : 0)
-        | (x.Replicate != y.Replicate ? PropertyOverrides.Replicate : 0);
+        | (x.Replicate != y.Replicate ? PropertyOverrides.Replicate : 0)
+        | (x.Watch != y.Watch ? PropertyOverrides.Watch : 0);
 
     /// <summary>Returns the effective properties of a bucket, whose entry is null if it has none.</summary>
     public static BucketProperties Of(PropertyEntry? bucket, BucketProperties type)
     {
         if (bucket?.Properties is not { } set) return type;
         if (bucket.Overrides == PropertyOverrides.All) return set;
-        var n = Has(PropertyOverrides.NVal) ? set.NVal : type.NVal;
+        var n = Has(PropertyOverrides.NVal) && !type.Consistent ? set.NVal : type.NVal;
         return type with
         {
             NVal = n,
@@ -225,7 +239,8 @@ internal static class Inheritance
             AllowMult = Has(PropertyOverrides.AllowMult) ? set.AllowMult : type.AllowMult,
             LastWriteWins = Has(PropertyOverrides.LastWriteWins) ? set.LastWriteWins : type.LastWriteWins,
             Ttl = Has(PropertyOverrides.Ttl) ? set.Ttl : type.Ttl,
-            Replicate = Has(PropertyOverrides.Replicate) ? set.Replicate : type.Replicate,
+            Replicate = Has(PropertyOverrides.Replicate) && !type.Consistent ? set.Replicate : type.Replicate,
+            Watch = Has(PropertyOverrides.Watch) ? set.Watch : type.Watch,
         };
 
         bool Has(PropertyOverrides property) => (bucket.Overrides & property) != 0;

@@ -54,6 +54,7 @@ internal static class RingPhases
         {
             Newcomers = [.. participants.Where(node => !state.Settled.HasMember(node) && !leaving.Contains(node)
                 && !progress.HasAcked(node, progress.NextVersionWith(node, settled)))],
+            CommittedTypes = history.Fold().Current.ConsistentTypes,
             IsOver = mustWipe,
             TakesPart = takesPart && !mustWipe,
             HasDeparted = mustWipe || (!takesPart && (history.Fold().Knows(self) || epoch.StartCommit != 0)),
@@ -83,7 +84,7 @@ internal static class RingPhases
         if (!own.NVals.Covers(nVals)) own = own with { Confirmed = 0 };
         own = own with { Settled = DigestOf(state.Settled), NVals = nVals };
         if (!state.Leaving.Contains(own.Node)) own = own with { Acked = DigestOf(state.Next ?? state.Settled) };
-        else if (state.IsSealed && store.HintOwners().Count == 0 && store.Partitions().Count == 0)
+        else if (state.IsSealed && IsEmpty(store, history))
             own = own with { Departed = progress.Versions[progress.LeftAt(own.Node, state.Settled.Number)].Digest };
         if (state is not { Next: { } next, MayTransfer: true }) return own;
         if (transferred?.Digest == next.Digest && transferred.NVals.Covers(nVals))
@@ -107,6 +108,12 @@ internal static class RingPhases
         static ImmutableArray<NodeId> Reuse(ImmutableArray<NodeId> nodes, ImmutableArray<NodeId> old) =>
             nodes.SequenceEqual(old) ? old : nodes;
     }
+
+    // A group without rows still needs this node's vote to choose its next voters.
+    private static bool IsEmpty(INodeStore store, MembershipHistory history) =>
+        store.HintOwners().Count == 0 && store.Partitions().Count == 0
+        && !history.Fold().Current.ConsistentTypes.Values
+            .Any(type => type.HasGroupsIn(store, history.Founding.PartitionCount));
 
     private static ulong DigestOf(RingVersion version) => version.Number == 0 ? 0 : version.Digest;
 

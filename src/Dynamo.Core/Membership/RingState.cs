@@ -82,6 +82,9 @@ public sealed record RingState(
     /// <remarks>If no upgrade is pending: the joining nodes that have not announced the active level.</remarks>
     public ImmutableArray<NodeId> Unsaid { get; init; } = [];
 
+    /// <summary>The consistent bucket types of all commits, including those that have not settled.</summary>
+    internal ImmutableSortedDictionary<string, ConsistentType> CommittedTypes { get; init; } = ConsistentType.None;
+
     /// <summary>The ending of an error message about the protocol level, which lists <see cref="Unsaid"/>.</summary>
     internal string PendingUpgradeSuffix => Unsaid.IsEmpty ? "." : $"; waiting for: {string.Join(", ", Unsaid)}.";
 

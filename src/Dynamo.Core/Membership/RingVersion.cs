@@ -43,6 +43,9 @@ public sealed class RingVersion : IEquatable<RingVersion>
     /// <summary>The linked remote cluster as of this version, or null.</summary>
     public ClusterLink? Link => _definition.Link;
 
+    /// <summary>The consistent bucket types as of this version, by name.</summary>
+    internal ImmutableSortedDictionary<string, ConsistentType> ConsistentTypes => _definition.ConsistentTypes;
+
     /// <summary>The members and partition owners, computed on first access.</summary>
     public Ring Ring => Place().Ring;
 

@@ -81,6 +81,8 @@ internal static class MessageTable
         PropertyDigests => new(Tag.PropertyDigests, 3, To.Gossip),
         MembershipDigest => new(Tag.MembershipDigest, 0, To.Membership),
         MembershipState => new(Tag.MembershipState, 0, To.Membership),
+        DurabilityQuery => new(Tag.DurabilityQuery, 6, To.Membership),
+        DurabilityReply => new(Tag.DurabilityReply, 6, To.Membership),
         GainsHeld or StoreFilled or RequestsEnded => new(NodeLocal, 0, To.Membership),
         DropRows m => new(NodeLocal, 0, To.Replica, None, m.Partition),
         _ => throw new UnreachableException($"{message.GetType().Name} has no entry in {nameof(MessageTable)}."),

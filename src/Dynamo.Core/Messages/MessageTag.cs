@@ -54,6 +54,8 @@ internal enum MessageTag : byte
     AbroadIs = 53,
     LinkKeys = 54,
     ForwardMerge = 55,
+    DurabilityQuery = 120,
+    DurabilityReply = 121,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -67,6 +69,7 @@ internal enum RequestTag : byte
     OwnerReadRequest = 6,
     ReadListing = 7,
     FindRequest = 8,
+    ConsistentWriteRequest = 20,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -85,4 +88,5 @@ internal enum OutcomeTag : byte
     NotReady = 11,
     OwnerRead = 12,
     Matches = 13,
+    ConditionFailed = 20,
 }

@@ -227,15 +227,18 @@ public static partial class WireCodec
         to.Bool(properties.AllowMult);
         // Flags: 1 = last write wins. From protocol level 1: 2 = TTL follows, 4 = rw follows, 8 = mask of overridden
         // properties follows. Level 2: 16 = data type follows, 32 = mask of "one" follows. Level 5: 64 = local only.
+        // Level 6: 128 = a second byte of flags comes last, in which 1 = watch and 2 = consistent.
+        var moreFlags = (byte)((properties.Watch ? 1 : 0) | (properties.Consistent ? 2 : 0));
         var oneMask = SymbolicOneMask(properties);
         to.Byte((byte)((properties.LastWriteWins ? 1 : 0) | (properties.Ttl is null ? 0 : 2) | (properties.RW.IsDefault ? 0 : 4)
             | (own == PropertyOverrides.All ? 0 : 8) | (properties.DataType is null ? 0 : 16) | (oneMask == 0 ? 0 : 32)
-            | (properties.Replicate ? 0 : 64)));
+            | (properties.Replicate ? 0 : 64) | (moreFlags == 0 ? 0 : 128)));
         if (properties.Ttl is { } ttl) to.Signed(ttl.Ticks);
         if (!properties.RW.IsDefault) Size(to, properties.RW);
         if (own != PropertyOverrides.All) to.Count((int)own);
         if (properties.DataType is { } kind) to.Byte((byte)kind);
         if (oneMask != 0) to.Byte(oneMask);
+        if (moreFlags != 0) to.Byte(moreFlags);
     }
 
     private static byte SymbolicOneMask(BucketProperties properties) => (byte)((properties.R.IsOneKeyword ? 1 : 0) | (properties.W.IsOneKeyword ? 2 : 0)
@@ -264,12 +267,14 @@ public static partial class WireCodec
             AllowMult = from.Bool(),
         };
         var flags = from.Byte();
-        if (flags > 127) from.Fail("A bucket has unknown properties.");
         properties = properties with { LastWriteWins = (flags & 1) != 0, Ttl = (flags & 2) != 0 ? Span(ref from) : null, Replicate = (flags & 64) == 0 };
         if ((flags & 4) != 0) properties = properties with { RW = Size(ref from) };
         own = (flags & 8) != 0 ? (PropertyOverrides)from.Count((int)PropertyOverrides.All) : PropertyOverrides.All;
         if ((flags & 16) != 0) properties = properties with { DataType = (DataKind)from.Byte() };
         if ((flags & 32) != 0) properties = WithSymbolicOnes(properties, from.Byte());
+        var moreFlags = (flags & 128) != 0 ? from.Byte() : 0;
+        if (moreFlags > 3) from.Fail("A bucket has unknown properties.");
+        properties = properties with { Watch = (moreFlags & 1) != 0, Consistent = (moreFlags & 2) != 0 };
         if (properties.Validate() is { } error) from.Fail(error.Message);
         return properties;
     }

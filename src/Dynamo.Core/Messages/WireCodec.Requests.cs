@@ -24,6 +24,15 @@ public static partial class WireCodec
                 if (r.Value is not null) RecordCodec.Write(to, r.Value);
                 Options(to, r.Options);
                 break;
+            case ConsistentWriteRequest r:
+                to.Byte((byte)RequestTag.ConsistentWriteRequest);
+                Key(to, r.Key);
+                to.Bool(r.Value is not null);
+                if (r.Value is not null) RecordCodec.Write(to, r.Value);
+                to.Byte((byte)r.Condition);
+                Options(to, r.Options);
+                to.Bytes(r.Context.Span);
+                break;
             case DeleteRequest r:
                 to.Byte((byte)RequestTag.DeleteRequest);
                 Key(to, r.Key);
@@ -80,6 +89,12 @@ public static partial class WireCodec
             RequestTag.PutRequest => new PutRequest(
                 Key(ref from), Context(ref from), from.Bool() ? RecordCodec.ReadValue(ref from) : null,
                 PutOptions(ref from)),
+            RequestTag.ConsistentWriteRequest => new ConsistentWriteRequest(
+                Key(ref from), from.Bool() ? RecordCodec.ReadValue(ref from) : null,
+                Enum(ref from, WriteCondition.Unchanged), PutOptions(ref from))
+            {
+                Context = Context(ref from),
+            },
             RequestTag.DeleteRequest => new DeleteRequest(
                 Key(ref from), Context(ref from), PutOptions(ref from), GetOptions(ref from)),
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),
@@ -180,8 +195,14 @@ public static partial class WireCodec
                 break;
             case Stored o:
                 to.Byte((byte)OutcomeTag.Stored);
-                to.Bytes(o.Context.Span);
+                // Only a consistent write has a version, so an older reader never sees the mark.
+                Context(to, o.Context, isMarked: o.Version != 0);
                 RecordCodec.Write(to, o.Siblings);
+                if (o.Version != 0) to.Signed(o.Version);
+                break;
+            case ConditionFailed o:
+                to.Byte((byte)OutcomeTag.ConditionFailed);
+                to.Bool(o.KeyExists);
                 break;
             case Listing o:
                 to.Byte((byte)OutcomeTag.Listing);
@@ -233,7 +254,8 @@ public static partial class WireCodec
             OutcomeTag.OwnerRead => new OwnerRead(Quorum(ref from), from.Fixed64(), from.Bool() ? ReadGetOutcome(ref from) : null),
             OutcomeTag.Found => ReadFound(ref from),
             OutcomeTag.NotFound => ReadNotFound(ref from),
-            OutcomeTag.Stored => new Stored(Context(ref from), RecordCodec.ReadSiblings(ref from)),
+            OutcomeTag.Stored => ReadStored(ref from),
+            OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(
@@ -292,6 +314,12 @@ public static partial class WireCodec
 
     private static NotFound ReadNotFound(ref WireReader from) =>
         new(Context(ref from, out var isWithoutOwners), from.Bool() ? from.Signed() : null) { IsWithoutOwners = isWithoutOwners };
+
+    private static Stored ReadStored(ref WireReader from) =>
+        new(Context(ref from, out var hasVersion), RecordCodec.ReadSiblings(ref from))
+        {
+            Version = hasVersion ? from.Signed() : 0,
+        };
 
     private static int Replicas(ref WireReader from) => from.Count(PartitionId.MaxCount);
 

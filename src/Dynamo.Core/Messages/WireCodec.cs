@@ -96,6 +96,11 @@ public static partial class WireCodec
                 Hashes(to, m.Digests);
                 to.Bool(m.WantsReply);
                 break;
+            case DurabilityQuery:
+                break;
+            case DurabilityReply m:
+                to.Text(m.UnsyncedSetting);
+                break;
             case ClockAsk m:
                 Time(to, m.At);
                 break;
@@ -240,6 +245,8 @@ public static partial class WireCodec
             MessageTag.GossipState => new GossipState(
                 from.Text(MaxClusterIdBytes), Properties(ref from), from.Bool()),
             MessageTag.PropertyDigests => new PropertyDigests(from.Text(MaxClusterIdBytes), Hashes(ref from), from.Bool()),
+            MessageTag.DurabilityQuery => new DurabilityQuery(),
+            MessageTag.DurabilityReply => new DurabilityReply(from.Text(MaxReasonBytes)),
             MessageTag.ClockAsk => new ClockAsk(Time(ref from)),
             MessageTag.ClockIs => new ClockIs(Time(ref from), Time(ref from)),
             MessageTag.ListPage => new ListPage(

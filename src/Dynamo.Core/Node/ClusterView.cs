@@ -60,6 +60,7 @@ public sealed class ClusterView
         Other = from.Other?.Without(unreachable);
         Ways = from.Ways;
         RemoteCluster = from.RemoteCluster;
+        VoterId = from.VoterId;
         _reachable = [.. from._reachable];
         foreach (var node in unreachable)
             if (Ring.IndexOf(node) is >= 0 and var index && index != SelfIndex) _reachable[index] = false;
@@ -116,6 +117,18 @@ public sealed class ClusterView
 
     /// <summary>Every bucket type but the default one, active or not, by name.</summary>
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => Buckets.Types;
+
+    /// <summary>The consistent bucket types of the settled ring, by name.</summary>
+    internal ImmutableSortedDictionary<string, ConsistentType> ConsistentTypes =>
+        (_primary ?? this).Rings?.Settled.ConsistentTypes ?? ConsistentType.None;
+
+    /// <summary>The id under which this node votes on consistent keys, or 0 if it must not vote.</summary>
+    /// <remarks>It is 0 until the id is durable (<see cref="VoterIdentity"/>), and if the store does not sync.</remarks>
+    internal ulong VoterId { get => _primary?.VoterId ?? field; init; }
+
+    /// <summary>Returns the consistent type of a bucket, or null for an ordinary bucket.</summary>
+    internal ConsistentType? ConsistentTypeOf(string bucket) => TypedBucket.IsTyped(bucket) && !ConsistentTypes.IsEmpty
+        ? ConsistentTypes.GetValueOrDefault(TypedBucket.TypeOf(bucket)) : null;
 
     /// <summary>Returns whether requests may be sent to the member at <paramref name="index"/>.</summary>
     public bool IsReachable(int index) => _reachable[index];

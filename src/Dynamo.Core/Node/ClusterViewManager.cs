@@ -16,6 +16,7 @@ internal sealed class ClusterViewManager : INodeMachine
     // Set in the ids of property requests, to distinguish them from the coordinator's.
     private const ulong PropertyRequestBit = 1UL << 62;
     private readonly NodeId _self;
+    private readonly NodeSettings _settings;
     private readonly FailureDetector _detector;
     private readonly ClockWatch _clocks;
     private readonly Gossip _gossip;
@@ -23,6 +24,7 @@ internal sealed class ClusterViewManager : INodeMachine
     // Property requests waiting for the next broadcast, and those waiting for a write, keyed by Gossip's request id.
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
     private readonly Dictionary<RequestId, List<RequestId>> _awaitingWrite = [];
+    private readonly List<ConsistentTypeCreation> _creations = [];
     private ulong _nextRequest;
 
     // The inputs of the last published view.
@@ -30,12 +32,13 @@ internal sealed class ClusterViewManager : INodeMachine
     private RingState? _rings;
     private int _revision = -1;
     private RemoteCluster? _remoteCluster;
+    private (PropertyTable Gossiped, ImmutableSortedDictionary<string, ConsistentType> Types, PropertyTable Both) _table;
 
     /// <summary>Creates the state machine from the node's stored metadata.</summary>
     /// <exception cref="StoreFailedException">The metadata cannot be read.</exception>
     public ClusterViewManager(NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
     {
-        _self = self;
+        (_self, _settings) = (self, settings);
         _detector = new FailureDetector(self, founding.Members.Select(static m => m.Node), settings) { WayTo = node => _clocks!.WayTo(node) };
         _clocks = new ClockWatch(self, settings) { Rings = () => Membership!.State };
         _gossip = new Gossip(self, founding, Gossip.Recall(store), settings, entropy()) { Rings = () => Membership!.State };
@@ -106,6 +109,9 @@ internal sealed class ClusterViewManager : INodeMachine
             case MessageRoom.Membership when message is AbroadSeen seen:
                 (_remoteCluster, _revision) = (seen.Remote, -1);
                 break;
+            case MessageRoom.Membership when message is DurabilityReply reply:
+                foreach (var creation in _creations) creation.OnReply(from, reply);
+                break;
             case MessageRoom.Membership:
                 Membership.OnMessage(from, message, effects);
                 break;
@@ -117,6 +123,7 @@ internal sealed class ClusterViewManager : INodeMachine
                 break;
         }
 
+        AdvanceCreations(now, effects);
         Publish(effects);
     }
 
@@ -132,6 +139,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _gossip.OnTime(now, effects);
         Membership.OnTime(now, effects);
         if (_pendingChanges.Count > 0 && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
+        AdvanceCreations(now, effects);
         Publish(effects);
     }
 
@@ -141,10 +149,12 @@ internal sealed class ClusterViewManager : INodeMachine
         foreach (var (request, error) in _gossip.OnWritten(id, result))
             if (_awaitingWrite.Remove(request, out var waiting))
                 foreach (var waiter in waiting) Respond(waiter, error, effects);
+        AdvanceCreations(now, effects);
         Publish(effects);
     }
 
     /// <summary>Queues a change of properties (null resets them); the request completes once locally durable.</summary>
+    /// <remarks>A change that creates a consistent type completes once every member can use the type.</remarks>
     public RequestId Set(string bucket, BucketProperties? properties)
     {
         var request = new RequestId(PropertyRequestBit | ++_nextRequest);
@@ -172,14 +182,53 @@ internal sealed class ClusterViewManager : INodeMachine
         var (rings, waiting) = (Rings, new List<RequestId>());
         foreach (var (request, bucket, properties) in _pendingChanges)
         {
-            if (_gossip.QueueChange(bucket, properties, rings) is { } error)
-                effects.Reply(request, new NotReady(error.Message) { Code = error.Code });
-            else waiting.Add(request);
+            var creates = PropertyChange.CreatesConsistentType(bucket, properties, rings);
+            var error = creates
+                ? _gossip.Validate(bucket, properties, rings)
+                : _gossip.QueueChange(bucket, properties, rings);
+            if (error is not null) Reject(request, error, effects);
+            else if (!creates) waiting.Add(request);
+            else _creations.Add(new(request, TypedBucket.TypeOf(bucket), properties!, Membership, _settings, now));
         }
 
         _pendingChanges.Clear();
         if (waiting.Count > 0) _awaitingWrite.Add(_gossip.BroadcastChanges(now, effects), waiting);
     }
+
+    // The commit fixes only n_val. The other properties are gossiped as soon as it is made, so that they survive a
+    // timeout. The activation is gossiped for readers of backups, which do not fold the history.
+    private void AdvanceCreations(Instant now, Effects effects)
+    {
+        if (_creations.Count == 0) return;
+        foreach (var creation in _creations)
+        {
+            var before = creation.State;
+            creation.Advance(now, effects);
+            if (before == ConsistentTypeCreation.Phase.Checking
+                && creation.State == ConsistentTypeCreation.Phase.Settling
+                && _gossip.QueueChange(TypedBucket.OfType(creation.Name), creation.Properties, Rings) is null)
+                _gossip.BroadcastChanges(now, effects);
+            if (creation.Error is { } error) Reject(creation.Request, error, effects);
+            else if (creation.State == ConsistentTypeCreation.Phase.Created)
+                _pendingChanges.Add(
+                    (creation.Request, TypedBucket.ActivationOf(creation.Name), BucketProperties.Standard));
+        }
+
+        _creations.RemoveAll(static creation =>
+            creation.State is ConsistentTypeCreation.Phase.Created or ConsistentTypeCreation.Phase.Failed);
+    }
+
+    // The result is cached, because state machines detect a change of properties by reference.
+    private PropertyTable EffectiveProperties()
+    {
+        var (gossiped, types) = (_gossip.Buckets, Membership.State.Settled.ConsistentTypes);
+        if (!ReferenceEquals(_table.Gossiped, gossiped) || !ReferenceEquals(_table.Types, types))
+            _table = (gossiped, types, ConsistentType.Overlay(gossiped, types));
+        return _table.Both;
+    }
+
+    private static void Reject(RequestId request, DynamoError error, Effects effects) =>
+        effects.Reply(request, new NotReady(error.Message) { Code = error.Code });
 
     private static void Respond(RequestId request, string? error, Effects effects) => effects.Reply(
         request, string.IsNullOrEmpty(error) ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
@@ -201,12 +250,14 @@ internal sealed class ClusterViewManager : INodeMachine
     private void Publish(Effects effects)
     {
         UpdatePeers();
-        if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, _gossip.Buckets)
-            && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways) return;
+        var buckets = EffectiveProperties();
+        if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
+            && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
         var rings = Rings;
-        View = new ClusterView(_self, rings.Ring, _detector.IsReachable, _gossip.Buckets, rings)
+        View = new ClusterView(_self, rings.Ring, _detector.IsReachable, buckets, rings)
         {
+            VoterId = Membership.VoterId,
             HearsNobody = _detector.HearsNobody,
             IsCutOff = _detector.IsCutOff,
             Clock = _clocks.Verdict,

@@ -124,6 +124,10 @@ public sealed record NodeSettings
     /// <summary>The highest supported protocol level; 0 emulates a node of the first release.</summary>
     public int FormatLevel { get; init; } = Core.FormatLevel.Newest;
 
+    /// <summary>The setting because of which the node's store does not sync to disk, or null if it does.</summary>
+    /// <remarks>Such a node cannot vote on consistent keys. Embedded clusters and the simulator leave it null.</remarks>
+    internal string? UnsyncedSetting { get; init; }
+
     /// <summary>Keys in one page of a listing, 1..100,000; 1,000 by default.</summary>
     public int ListPageKeys { get; init; } = 1_000;
 }

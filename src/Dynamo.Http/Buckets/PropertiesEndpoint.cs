@@ -56,9 +56,12 @@ internal static class PropertiesEndpoint
     {
         var error = await ctx.Node.TrySetProperties(bucket, properties).ConfigureAwait(false);
         var response = error is null ? HttpResponses.Success(ctx, "application/json")
-            : HttpResponses.Error(ctx, error.Code == ErrorCode.ClusterIsLinked ? 409 : 503, error);
+            : HttpResponses.Error(ctx, StatusOf(error), error);
         await response.ConfigureAwait(false);
     }
+
+    private static int StatusOf(DynamoError error) =>
+        error.Code is ErrorCode.ClusterIsLinked or ErrorCode.ConsistencyConflict ? 409 : 503;
 
     /// <summary>Writes <c>"props":{…}</c>.</summary>
     public static void Write(Utf8JsonWriter json, string? bucket, BucketProperties properties, bool isActive = false)
@@ -70,6 +73,7 @@ internal static class PropertiesEndpoint
         json.WriteBoolean("allow_mult", properties.AllowMult);
         json.WriteBoolean("basic_quorum", properties.BasicQuorum);
         WriteFunction(json, "chash_keyfun", "riak_core_util", "chash_std_keyfun");
+        if (properties.Consistent) json.WriteBoolean("consistent", true);
         if (properties.DataType is { } kind) json.WriteString("datatype", DataKinds.NameOf(kind));
         WriteQuorum(json, "dw", properties.DW);
         if (properties.DataType == DataKind.HyperLogLog) json.WriteNumber("hll_precision", HllPrecision);
@@ -86,6 +90,7 @@ internal static class PropertiesEndpoint
         WriteQuorum(json, "rw", properties.RW);
         if (properties.Ttl is { } ttl) json.WriteNumber("ttl", ttl.TotalSeconds);
         WriteQuorum(json, "w", properties.W);
+        if (properties.Watch) json.WriteBoolean("watch", true);
         json.WriteEndObject();
     }
 
@@ -102,7 +107,10 @@ internal static class PropertiesEndpoint
                 { Value.ValueKind: JsonValueKind.Object } props) return DynamoError.Invalid(Usage);
             foreach (var property in props.Value.EnumerateObject())
                 if (Apply(property, ref changed) is { } error) return error;
-            return null;
+            var setsReplicate = props.Value.EnumerateObject().Any(static p => PropertyNames.Find(p.Name) == "replicate");
+            return changed is { Consistent: true, Replicate: true } && setsReplicate
+                ? DynamoError.Invalid("A consistent bucket type is never replicated, so replicate cannot be true.")
+                : null;
         }
         catch (JsonException ex)
         {
@@ -160,7 +168,8 @@ internal static class PropertiesEndpoint
                     _ => to with { DW = size },
                 };
                 return null;
-            case "notfound_ok" or "basic_quorum" or "allow_mult" or "last_write_wins" or "replicate":
+            case "notfound_ok" or "basic_quorum" or "allow_mult" or "last_write_wins" or "replicate" or "watch"
+                or "consistent":
                 // Perl and PHP send 1 and 0.
                 if (OperationQuery.ReadFlag(value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText()) is not { } flag)
                     return DynamoError.Invalid($"{name} must be true or false.");
@@ -170,6 +179,8 @@ internal static class PropertiesEndpoint
                     "basic_quorum" => to with { BasicQuorum = flag },
                     "allow_mult" => to with { AllowMult = flag },
                     "replicate" => to with { Replicate = flag },
+                    "watch" => to with { Watch = flag },
+                    "consistent" => to with { Consistent = flag },
                     _ => to with { LastWriteWins = flag },
                 };
                 return null;

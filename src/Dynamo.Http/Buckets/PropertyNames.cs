@@ -5,13 +5,19 @@ internal static class PropertyNames
 {
     /// <summary>The properties that can be set.</summary>
     public static readonly string[] All =
-        ["n_val", "r", "w", "dw", "pr", "pw", "rw", "notfound_ok", "basic_quorum", "allow_mult", "last_write_wins", "ttl", "datatype", "replicate"];
+    [
+        "n_val", "r", "w", "dw", "pr", "pw", "rw", "notfound_ok", "basic_quorum", "allow_mult", "last_write_wins",
+        "ttl", "datatype", "replicate", "watch",
+    ];
+
+    // It is not in All, because 'dynamo copy' merges records, which a consistent type in the target would reject.
+    private const string Consistent = "consistent";
 
     // Riak properties that clients send back and that must not be reported as typos.
     private static readonly string[] RiakOnly =
     [
         "name", "big_vclock", "small_vclock", "old_vclock", "young_vclock", "chash_keyfun", "linkfun", "precommit", "postcommit", "dvv_enabled",
-        "node_confirms", "sync_on_write", "write_once", "repl", "backend", "search", "search_index", "hll_precision", "consistent", "active", "claimant",
+        "node_confirms", "sync_on_write", "write_once", "repl", "backend", "search", "search_index", "hll_precision", "active", "claimant",
     ];
 
     /// <summary>The error message for an attempt to set a commit hook.</summary>
@@ -25,7 +31,7 @@ internal static class PropertyNames
     public static string? Find(string input)
     {
         var normalized = Normalize(input);
-        return Array.Find(All, name => Normalize(name) == normalized);
+        return normalized == Consistent ? Consistent : Array.Find(All, name => Normalize(name) == normalized);
     }
 
     /// <summary>Returns the property that an unknown name probably misspells, or null.</summary>
@@ -34,7 +40,7 @@ internal static class PropertyNames
         const int maxDistance = 2, minLength = 4;
         var normalized = Normalize(input);
         if (RiakOnly.Contains(input) || normalized.Length < minLength) return null;
-        var (nearest, distance) = All.Where(static name => name.Length >= minLength)
+        var (nearest, distance) = All.Append(Consistent).Where(static name => name.Length >= minLength)
             .Select(name => (Name: name, Distance: Spelling.Distance(Normalize(name), normalized))).MinBy(static near => near.Distance);
         return distance <= maxDistance ? nearest : null;
     }

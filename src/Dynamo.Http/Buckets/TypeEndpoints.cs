@@ -113,13 +113,13 @@ internal static class TypeEndpoints
         }
     }
 
-    // These Riak properties promise different semantics, so ignoring them would mislead the caller.
+    // Riak's write_once promises different semantics, so ignoring it would mislead the caller.
     private static DynamoError? CheckUnsupported(byte[] body)
     {
         using var document = BodyReader.ParseJson(body);
         var properties = document.RootElement.EnumerateObject().First(static p => p.Name.Equals("props", StringComparison.OrdinalIgnoreCase)).Value;
         foreach (var property in properties.EnumerateObject())
-            if (property.Name is "consistent" or "write_once" && property.Value.ValueKind == JsonValueKind.True)
+            if (property.Name == "write_once" && property.Value.ValueKind == JsonValueKind.True)
                 return new DynamoError(ErrorCode.Unsupported, $"Bucket types with {property.Name} are not supported.");
         return null;
     }

@@ -9,7 +9,8 @@ internal static class BackupStore
     private const int OpenCountIncrement = 1000;
 
     // A restored store keeps its id but goes back in time, so its next backup must not overwrite a later one.
-    private const string RestoredCell = "restored-at";
+    // Writing the entry also invalidates the store's voter id.
+    private const string RestoredCell = VoterIdentity.RestoredAtName;
 
     /// <summary>Marks a copy as a backup and removes its leases, so that it never issues a dot again.</summary>
     public static BackupContents Finish(string path, BackupMark mark)

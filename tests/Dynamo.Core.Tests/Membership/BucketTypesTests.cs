@@ -196,8 +196,9 @@ public class BucketTypesTests
     public void Inheritance_agrees_with_a_dictionary_for_each_property()
     {
         var random = new Prng(7);
-        // A bucket cannot override the data type.
-        var fields = typeof(BucketProperties).GetProperties().Where(static p => p.CanWrite && p.Name != nameof(BucketProperties.DataType)).ToArray();
+        // A bucket can override neither the data type nor consistency.
+        var fields = typeof(BucketProperties).GetProperties().Where(static p =>
+            p is { CanWrite: true, Name: not (nameof(BucketProperties.DataType) or nameof(BucketProperties.Consistent)) }).ToArray();
         var changed = new int[fields.Length];
         for (var run = 0; run < 300; run++)
         {

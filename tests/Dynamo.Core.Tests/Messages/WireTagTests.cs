@@ -18,7 +18,7 @@ public class WireTagTests
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
         AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
-        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest)]), WireCases.Requests);
+        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest)]), WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>(), WireCases.Outcomes);
     }
 
@@ -43,12 +43,15 @@ public class WireTagTests
             + "TreeGet=20 TreeGetReply=21 LeafGet=22 LeafGetReply=23 TreeDoubt=24 ReapAsk=25 ReapReply=26 "
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
-            + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55",
+            + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55"
+            + " DurabilityQuery=120 DurabilityReply=121",
             Numbers<MessageTag>());
-        Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8", Numbers<RequestTag>());
+        Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
+            + " ConsistentWriteRequest=20", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
-            + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13",
+            + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"
+            + " ConditionFailed=20",
             Numbers<OutcomeTag>());
 
         // Enums whose values are sent on the wire.
@@ -58,6 +61,7 @@ public class WireTagTests
         Assert.Equal("Ready=0 Building=1 Busy=2 Failed=3", Numbers<TreeStatus>());
         Assert.Equal(
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
+        Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
         Assert.Equal("R=0 W=1 PR=2 PW=3 DW=4", Numbers<QuorumKind>());
         Assert.Equal($"Begin=0 {nameof(ListingStep.Continue)}=1 {nameof(ListingStep.Cancel)}=2", Numbers<ListingStep>());
     }

@@ -143,6 +143,7 @@ internal static class Any
             RW = random.Chance(0.5) ? default : QuorumSize.One,
             Ttl = random.Chance(0.7) ? null : TimeSpan.FromSeconds(1 + random.Below(1 << 20)),
             Replicate = random.Chance(0.7),
+            Watch = random.Chance(0.3),
         };
     }
 

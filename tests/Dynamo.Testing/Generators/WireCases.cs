@@ -39,6 +39,8 @@ internal static class WireCases
         r => new GossipDigest(Any.Text(r), r.Next()),
         r => new GossipState(Any.Text(r), Properties(r), r.Chance(0.5)),
         r => new PropertyDigests(Any.Text(r), Any.Many(r, 9, static x => x.Next()), r.Chance(0.5)),
+        static _ => new DurabilityQuery(),
+        r => new DurabilityReply(Any.Text(r)),
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),
@@ -93,6 +95,11 @@ internal static class WireCases
         Put,
         r => new DeleteRequest(Any.Key(r), Any.Bytes(r, r.Below(40)), Any.PutOptions(r), Any.GetOptions(r)),
         r => new ListRequest(MaybeBucket(r), Any.MaybeSpan(r)),
+        r => new ConsistentWriteRequest(
+            Any.Key(r), r.Chance(0.2) ? null : Any.Value(r), (WriteCondition)r.Below(4), Any.PutOptions(r))
+        {
+            Context = Any.Bytes(r, r.Below(40)),
+        },
         Increment,
         r => new OwnerReadRequest(Any.Key(r), r.Next(), r.Below(int.MaxValue), Any.GetOptions(r)),
         r => new ReadListing(r.Next(), (ListingStep)r.Below(3), MaybeBucket(r)),
@@ -103,7 +110,8 @@ internal static class WireCases
     [
         r => new Found(Any.Siblings(r), Any.Bytes(r, r.Below(40))) { IsWithoutOwners = r.Chance(0.3) },
         r => new NotFound(Any.Bytes(r, r.Below(40)), r.Chance(0.5) ? null : (long)r.Next()) { IsWithoutOwners = r.Chance(0.3) },
-        r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)),
+        r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)) { Version = r.Chance(0.5) ? 0 : (long)(r.Next() >> 1) },
+        r => new ConditionFailed(r.Chance(0.5)),
         r => new Listing(MaybeBucket(r), Any.Many(r, 5, Name), r.Chance(0.5)),
         r => new Matches(Any.Many(r, 5, static x => Place(x, 9)), r.Chance(0.5)),
         r => new Unavailable((QuorumKind)r.Below(5), r.Below(17), r.Below(17), r.Chance(0.5)),
@@ -179,6 +187,8 @@ internal static class WireCases
         for (var i = r.Below(4); i > 0; i--)
         {
             var entry = new PropertyEntry(r.Next(), Any.Node(r), r.Chance(0.3) ? null : Any.Properties(r));
+            if (entry.Properties is { NVal: <= ConsistentType.MaxNVal } set && r.Chance(0.3))
+                entry = entry with { Properties = set with { Consistent = true } };
             if (entry.Properties is not null && r.Chance(0.3)) entry = entry with { Overrides = (PropertyOverrides)r.Below((int)PropertyOverrides.All + 1) };
             properties = properties.SetItem(Any.Key(r).Bucket, entry);
         }
