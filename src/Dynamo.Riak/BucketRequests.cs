@@ -65,6 +65,7 @@ internal static class BucketRequests
     private static RpbBucketProps Write(BucketProperties from)
     {
         var props = WriteValues(from);
+        if (from.Consistent) props.Consistent = true;
         if (from.DataType is { } kind) props.Datatype = ByteString.CopyFromUtf8(DataKinds.NameOf(kind));
         if (from.DataType == DataKind.HyperLogLog) props.HllPrecision = PropertiesEndpoint.HllPrecision;
         return props;
@@ -97,6 +98,7 @@ internal static class BucketRequests
             NVal = props.HasNVal ? (int)Math.Min(props.NVal, int.MaxValue) : properties.NVal,
             AllowMult = props.HasAllowMult ? props.AllowMult : properties.AllowMult,
             LastWriteWins = props.HasLastWriteWins ? props.LastWriteWins : properties.LastWriteWins,
+            Consistent = props.HasConsistent ? props.Consistent : properties.Consistent,
             BasicQuorum = props.HasBasicQuorum ? props.BasicQuorum : properties.BasicQuorum,
             NotFoundOk = props.HasNotfoundOk ? props.NotfoundOk : properties.NotFoundOk,
             PR = Size("pr", props.HasPr, props.Pr, properties.PR),

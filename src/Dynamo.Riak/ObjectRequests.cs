@@ -71,7 +71,7 @@ internal static class ObjectRequests
             options = options with { PW = options.W.Or(bucket.W) };
 
         ReadOnlyMemory<byte> context = request.Vclock.Memory;
-        if (request.IfNoneMatch || request.IfNotModified)
+        if (!bucket.Consistent && (request.IfNoneMatch || request.IfNotModified))
         {
             var current = await CurrentKeyState.Read(node, key, new GetOptions { Timeout = options.Timeout }).ConfigureAwait(false);
             if (current.Failure is not null) return Reply.Failure(current.Failure);
@@ -82,8 +82,11 @@ internal static class ObjectRequests
             if (context.IsEmpty && current.Etag is null) context = current.Context;
         }
 
-        var outcome = await node.Execute(new PutRequest(key, context, value, options)).ConfigureAwait(false);
-        if (outcome is not Stored stored) return Reply.Failure(outcome);
+        var outcome = await node.Execute(bucket.Consistent
+            ? ConsistentWrites.Put(request, key, value, options)
+            : new PutRequest(key, context, value, options)).ConfigureAwait(false);
+        if (outcome is not Stored stored)
+            return bucket.Consistent ? ConsistentWrites.Failure(outcome, request) : Reply.Failure(outcome);
         var response = new RpbPutResp();
         if (generatedKey is not null) response.Key = generatedKey;
         if (options.ReturnBody)
@@ -121,6 +124,12 @@ internal static class ObjectRequests
         if (quorums.ExceedsNVal) return Reply.NValViolation(bucket.NVal);
         if (request is { HasSloppyQuorum: true, SloppyQuorum: false })
             query = query with { Put = query.Put with { PW = query.Put.W.Or(bucket.W) } };
+        if (bucket.Consistent)
+        {
+            var result = await node.Execute(ConsistentWrites.Delete(request, key, query.Put)).ConfigureAwait(false);
+            return result is Stored ? Reply.To(MessageCodes.Delete) : ConsistentWrites.Failure(result);
+        }
+
         DataTarget data = null!;
         var isData = bucket.DataType is not (null or DataKind.Counter);
         if (isData && DataTarget.Resolve(node, key, out data) is { } nameError) return Reply.Error(nameError);

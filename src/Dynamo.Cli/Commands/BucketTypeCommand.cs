@@ -11,12 +11,30 @@ internal static class BucketTypeCommand
 
     private const string Details = """
         Give properties as NAME=VALUE, or as JSON in riak-admin's format. 'dynamo props set --help' lists them.
+        A type with consistent=true has linearizable keys. Creating it needs every member to be up, and activates it.
 
         Examples:
           dynamo bucket-type create sessions r=1 w=1 last_write_wins=true
           dynamo bucket-type create sessions '{"props":{"r":1,"w":1,"last_write_wins":true}}'
           dynamo bucket-type activate sessions
           dynamo put --type sessions web 4711 "signed in"
+          dynamo bucket-type create accounts consistent=true
+        """;
+
+    private const string AcceptLossDetails = """
+        A key of a consistent type is unavailable while a majority of its owners is down or has lost its data. If that
+        data will not come back, this command reopens such keys with the newest values that the members still have.
+        Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed.
+
+        Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
+        'dynamo restore --whole-cluster'. It is safe to repeat.
+
+        Examples:
+          dynamo bucket-type accept-loss accounts --confirm
+
+        Exit codes:
+          0  every partition of the type serves requests
+          1  the type is not consistent, or some partitions are still unavailable
         """;
 
     public static Command Create(Session session) =>
@@ -27,6 +45,7 @@ internal static class BucketTypeCommand
             Change(session, "update", "Change a type's properties. Buckets without their own properties inherit them.", " updated"),
             List(session),
             Status(session),
+            AcceptLoss(session),
         };
 
     private static DocumentedCommand Change(Session session, string verb, string summary, string done)
@@ -69,6 +88,24 @@ internal static class BucketTypeCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             await Send(session, parse, node, "activate", new JsonObject { ["type"] = parse.GetValue(type) }, " has been activated", cancel);
+            return ExitCode.Success;
+        });
+        return command;
+    }
+
+    private static DocumentedCommand AcceptLoss(Session session)
+    {
+        const string summary = "Reopen the keys of a consistent type that have lost a majority of their owners.";
+        var type = Type();
+        var confirm = new Option<bool>("--confirm") { Description = "Confirm that acknowledged writes may be lost." };
+        var command = new DocumentedCommand("accept-loss", summary, AcceptLossDetails) { type, confirm };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            if (!parse.GetValue(confirm))
+                throw new CommandFailure(
+                    ExitCode.Usage, "Accepting a loss can discard acknowledged writes. Add --confirm to proceed.");
+            var body = new JsonObject { ["type"] = parse.GetValue(type) };
+            await Send(session, parse, node, "accept-loss", body, " serves requests on every partition", cancel);
             return ExitCode.Success;
         });
         return command;

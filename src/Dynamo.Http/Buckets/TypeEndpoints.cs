@@ -11,6 +11,9 @@ internal static class TypeEndpoints
     internal const string DefaultTypeMessage =
         "The default type applies to all unconfigured buckets; an administrator can change it with /admin/types/update.";
 
+    // Rows may have to be copied first. It is below the minute that the command line waits for a response.
+    private static readonly TimeSpan AcceptLossTimeout = TimeSpan.FromSeconds(45);
+
     /// <summary>Handles GET and PUT of an active type's properties.</summary>
     public static Task Properties(HttpRequestContext ctx)
     {
@@ -39,7 +42,7 @@ internal static class TypeEndpoints
         });
     });
 
-    /// <summary>Handles POST /admin/types/create, update and activate.</summary>
+    /// <summary>Handles POST /admin/types/create, update, activate and accept-loss.</summary>
     public static async Task Change(HttpRequestContext ctx)
     {
         if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
@@ -59,11 +62,32 @@ internal static class TypeEndpoints
             "create" => Set(ctx, name, BucketProperties.Standard, update),
             _ when existing is null => HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type."),
             "update" => Set(ctx, name, existing.Properties, update),
+            "accept-loss" => AcceptLoss(ctx, existing),
             // What remains is "activate", and the default type is always active.
             _ when name == TypedBucket.Default => HttpResponses.Success(ctx, "application/json"),
             _ => PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard),
         };
         await response.ConfigureAwait(false);
+    }
+
+    private static async Task AcceptLoss(HttpRequestContext ctx, BucketType type)
+    {
+        if (!type.Properties.Consistent)
+        {
+            await HttpResponses.Text(ctx, 409, $"{type.Name} is not a consistent bucket type.").ConfigureAwait(false);
+            return;
+        }
+
+        if (OperationQuery.ParseTimeout(ctx.Target, out var timeout) is { } error)
+        {
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
+            return;
+        }
+
+        var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout);
+        var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
+        await (outcome is Stored ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Failure(ctx, outcome))
+            .ConfigureAwait(false);
     }
 
     private static BucketType? Find(HttpRequestContext ctx, string type) =>

@@ -4,7 +4,7 @@ using Microsoft.Net.Http.Headers;
 namespace Dynamo.Http;
 
 /// <summary>A request's conditional headers, evaluated in the order of RFC 9110, section 13.2.2.</summary>
-/// <remarks>On a write they are advisory: two writers may both pass and leave siblings.</remarks>
+/// <remarks>In an ordinary bucket they are advisory: two writers may both pass and leave siblings.</remarks>
 internal sealed record Preconditions
 {
     private readonly string _ifMatch, _ifNoneMatch;
@@ -25,6 +25,14 @@ internal sealed record Preconditions
     public bool HasIfMatch => _ifMatch.Length > 0;
 
     public bool HasIfNoneMatch => _ifNoneMatch.Length > 0;
+
+    /// <summary>Returns the equivalent of a lone <c>If-Match: *</c> or <c>If-None-Match: *</c>, or null.</summary>
+    public WriteCondition? AsWildcard() => (_ifMatch, _ifNoneMatch) switch
+    {
+        ("*", "") => WriteCondition.Exists,
+        ("", "*") => WriteCondition.Absent,
+        _ => null,
+    };
 
     /// <summary>Evaluates the preconditions for a read of an existing value.</summary>
     /// <param name="etag">The ETag of the selected representation, without quotes.</param>

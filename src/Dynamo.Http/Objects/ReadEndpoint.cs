@@ -12,6 +12,8 @@ internal static class ReadEndpoint
         }
 
         var outcome = await DataTarget.ReadValue(ctx.Node, ctx.Key, query.Get with { PlainContext = true }).ConfigureAwait(false);
+        if (outcome is Found { Siblings: [var only] } && ctx.Node.Properties(ctx.Bucket).Consistent)
+            ConsistentWrites.SetVersion(ctx, (long)only.Dot.Counter);
         if (outcome is Found { IsWithoutOwners: true }) HttpResponses.MarkWithoutOwners(ctx);
         await (outcome is Found found ? WriteFound(ctx, found, query.Vtag) : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }

@@ -5,8 +5,8 @@ namespace Dynamo.Http;
 /// <summary>PUT, POST and DELETE of a key, and POST to a bucket with a server-generated key.</summary>
 internal static class WriteEndpoints
 {
-    // Riak's conditional header, which carries the context of the value to replace.
-    private const string IfNotModified = "X-Riak-If-Not-Modified";
+    /// <summary>Riak's conditional header, which carries the context of the value to replace.</summary>
+    public const string IfNotModified = "X-Riak-If-Not-Modified";
 
     public static Task Put(HttpRequestContext ctx) => Store(ctx, created: false);
 
@@ -26,6 +26,13 @@ internal static class WriteEndpoints
 
         var bucket = ctx.Node.Properties(ctx.Bucket);
         query = query.ForDelete(bucket);
+        if (bucket.Consistent)
+        {
+            if (await ConsistentWrites.Execute(ctx, null, context, query).ConfigureAwait(false) is { } result)
+                await RespondToDelete(ctx, result).ConfigureAwait(false);
+            return;
+        }
+
         var (allowed, writeContext) = await CheckConditions(ctx, query, context).ConfigureAwait(false);
         if (!allowed) return;
         if (bucket.DataType is not (null or DataKind.Counter))
@@ -35,14 +42,18 @@ internal static class WriteEndpoints
         }
 
         var outcome = await ctx.Node.Execute(new DeleteRequest(ctx.Key, writeContext, query.Put, query.Get)).ConfigureAwait(false);
-        if (outcome is Stored stored)
-        {
-            HttpResponses.SetContext(ctx, stored.Context);
-            await HttpResponses.Success(ctx, "text/html").ConfigureAwait(false);
-            return;
-        }
+        await RespondToDelete(ctx, outcome).ConfigureAwait(false);
+    }
 
-        await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
+    /// <summary>Responds that the value is not the one that <see cref="IfNotModified"/> describes.</summary>
+    public static Task RejectModified(HttpRequestContext ctx) =>
+        HttpResponses.Text(ctx, 409, $"The current value does not match {IfNotModified}; nothing was stored.");
+
+    private static Task RespondToDelete(HttpRequestContext ctx, Outcome outcome)
+    {
+        if (outcome is not Stored stored) return HttpResponses.Failure(ctx, outcome);
+        HttpResponses.SetContext(ctx, stored.Context);
+        return HttpResponses.Success(ctx, "text/html");
     }
 
     // Riak clients delete CRDTs through the object API.
@@ -77,9 +88,6 @@ internal static class WriteEndpoints
             return;
         }
 
-        // Check the conditions last, to minimize the time between their read and the write.
-        var (allowed, writeContext) = await CheckConditions(ctx, query, context).ConfigureAwait(false);
-        if (!allowed) return;
         var value = new Value
         {
             Body = body,
@@ -87,10 +95,24 @@ internal static class WriteEndpoints
             ContentEncoding = head.ContentEncoding,
             Metadata = head.Metadata,
         };
-        var outcome = await ctx.Node.Execute(new PutRequest(ctx.Key, writeContext, value, query.Put with { Ttl = ttl })).ConfigureAwait(false);
+        query = query with { Put = query.Put with { Ttl = ttl } };
+        // Check the conditions last, to minimize the time between their read and the write.
+        var outcome = await (ctx.Node.Properties(ctx.Bucket).Consistent
+            ? ConsistentWrites.Execute(ctx, value, context, query)
+            : PutOrdinary(ctx, value, context, query)).ConfigureAwait(false);
+        if (outcome is null) return;
         // Echo the TTL, so that the client can detect an older node, which would silently ignore it.
         if (outcome is Stored && ttl is { } appliedTtl) ctx.Response.Headers[TtlText.Header] = TtlText.Write(appliedTtl);
         await (outcome is Stored stored ? Acknowledge(ctx, stored, created) : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
+    }
+
+    // Returns null if a condition failed and the error response has been sent.
+    private static async Task<Outcome?> PutOrdinary(
+        HttpRequestContext ctx, Value value, ReadOnlyMemory<byte> context, OperationQuery query)
+    {
+        var (allowed, writeContext) = await CheckConditions(ctx, query, context).ConfigureAwait(false);
+        if (!allowed) return null;
+        return await ctx.Node.Execute(new PutRequest(ctx.Key, writeContext, value, query.Put)).ConfigureAwait(false);
     }
 
     private static Task Acknowledge(HttpRequestContext ctx, Stored stored, bool created)
@@ -161,7 +183,7 @@ internal static class WriteEndpoints
 
         if (hasIfNotModified && !current.MatchesContext(expected))
         {
-            await HttpResponses.Text(ctx, 409, $"The current value does not match {IfNotModified}; nothing was stored.").ConfigureAwait(false);
+            await RejectModified(ctx).ConfigureAwait(false);
             return (false, default);
         }
 

@@ -107,7 +107,14 @@ internal static class HttpResponses
     }
 
     /// <summary>Maps an unsuccessful outcome to an error response.</summary>
-    public static Task Failure(HttpRequestContext ctx, Outcome outcome) => outcome switch
+    public static Task Failure(HttpRequestContext ctx, Outcome outcome)
+    {
+        if (outcome is Unavailable { MayTakeEffect: true } or TimedOut { MayTakeEffect: true })
+            ctx.Response.Headers["X-Dynamo-Outcome"] = "unknown";
+        return WriteFailure(ctx, outcome);
+    }
+
+    private static Task WriteFailure(HttpRequestContext ctx, Outcome outcome) => outcome switch
     {
         NotFound notFound => NotFound(ctx, notFound),
         Unavailable(var kind, var needed, var got, var mayApply) => Text(ctx, 503, $"{Unsatisfied(kind, needed, got, mayApply)}."),
@@ -115,6 +122,7 @@ internal static class HttpResponses
             Text(ctx, 503, $"request timed out: {Unsatisfied(kind, needed, got, mayApply)}."),
         Core.Overloaded => Overloaded(ctx.Http, outcome.Message),
         NotReady => Text(ctx, 503, outcome.Message),
+        ConditionFailed => Text(ctx, 412, outcome.Message),
         TooLarge => Text(ctx, 413, outcome.Message),
         BadContext or BadRequest => Text(ctx, 400, outcome.Message),
         _ => Text(ctx, 500, $"Unexpected outcome: {outcome.GetType().Name}."),

@@ -125,7 +125,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "versions", "read"] => _readVersions,
         ["admin", "versions", "merge"] => _mergeVersions,
         ["admin", "types"] => _types,
-        ["admin", "types", "create" or "update" or "activate"] => _typeChange,
+        ["admin", "types", "create" or "update" or "activate" or "accept-loss"] => _typeChange,
         ["health", "live"] => _live,
         ["health", "ready"] => _ready,
         ["admin", "preflist", _, _] => _preflist,

@@ -16,7 +16,7 @@ internal static class SingleValueHeaders
     [
         (ContentType, 0), ("Authorization", int.MaxValue), ("If-Modified-Since", 1), ("If-Unmodified-Since", 1),
         ("X-Riak-Vclock", 0), ("X-Riak-If-Not-Modified", 0), (TtlText.Header, int.MaxValue),
-        (TargetNodeCheck.Node, 0), (TargetNodeCheck.Cluster, 0),
+        (TargetNodeCheck.Node, 0), (TargetNodeCheck.Cluster, 0), (ConsistentWrites.OverwriteHeader, 0),
     ];
 
     /// <summary>Reduces each of these headers to one value.</summary>
