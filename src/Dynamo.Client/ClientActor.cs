@@ -30,6 +30,7 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly NodeConnections _connections;
     private readonly PrivateActorSystem _privateSystem;
     private readonly AsyncRequestTracker _asyncRequests;
+    private readonly ClientStatus _status;
     private readonly RequestRouter _router;
     private readonly List<RouterEffect> _effects = [];
     private readonly SortedDictionary<NodeId, NodeOutbox> _outboxes = [];
@@ -51,7 +52,7 @@ internal sealed partial class ClientActor : UntypedActor
 
     public ClientActor(
         DynamoClientOptions options, IReadOnlyList<Contact> contacts, DynamoClientTls? tls, ClientTlsHandshake? handshake,
-        AsyncRequestTracker asyncRequests, bool isFallback = false)
+        AsyncRequestTracker asyncRequests, ClientStatus status, bool isFallback)
     {
         var self = Self;
         _flush = () => self.Tell(Flush.Instance, ActorRefs.NoSender);
@@ -64,7 +65,7 @@ internal sealed partial class ClientActor : UntypedActor
         _isFallback = isFallback;
         _localChannel =
             isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).GetLocalChannel(self, isLocalContact);
-        _asyncRequests = asyncRequests;
+        (_asyncRequests, _status) = (asyncRequests, status);
         _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
         _privateSystem = new PrivateActorSystem(Context.System.Settings.Config, tls, handshake, self);
         var dialler = new Dialler(
@@ -76,8 +77,10 @@ internal sealed partial class ClientActor : UntypedActor
         };
         if (options.FallbackContacts.Count == 0) return;
         var fallbackOptions = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
-        _fallback = Context.ActorOf(
-            Props.Create(() => new ClientActor(fallbackOptions, fallbackOptions.ValidateAndParseContacts(), tls, handshake, asyncRequests, true)).WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
+        var fallbackContacts = fallbackOptions.ValidateAndParseContacts();
+        var props = Props.Create(
+            () => new ClientActor(fallbackOptions, fallbackContacts, tls, handshake, asyncRequests, status, true));
+        _fallback = Context.ActorOf(props.WithDispatcher(Context.Props.Dispatcher).WithDeploy(Deploy.Local));
     }
 
     protected override void PreStart()
@@ -168,6 +171,7 @@ internal sealed partial class ClientActor : UntypedActor
 
     private void ExecuteEffects()
     {
+        if (_fallback is not null) ReportFallback();
         // Executing an effect may append more.
         for (var i = 0; i < _effects.Count; i++)
         {
@@ -203,6 +207,21 @@ internal sealed partial class ClientActor : UntypedActor
         if (!_isFallback || _router.IsAvailable == _reportedAvailable) return;
         _reportedAvailable = _router.IsAvailable;
         Context.Parent.Tell(new FallbackAvailability(_reportedAvailable));
+    }
+
+    // Publishes and logs each switch to or from the linked cluster.
+    private void ReportFallback()
+    {
+        if (_router.HasFallenBack == _status.IsUsingFallback) return;
+        _status.IsUsingFallback = _router.HasFallenBack;
+        if (_router.HasFallenBack)
+            _log.Warning(
+                "No node of the primary cluster is reachable. Switched to the fallback cluster, where recent writes "
+                + "may be missing.");
+        else if (_router.IsAvailable)
+            _log.Info("The primary cluster is reachable again. Switched back from the fallback cluster.");
+        else
+            _log.Warning("The fallback cluster is unreachable too. Requests wait for either cluster.");
     }
 
     // Requests the ring at each of the node's endpoints, since a preferred one may have become reachable.
@@ -377,9 +396,9 @@ internal sealed partial class ClientActor : UntypedActor
                 _router.OnReconnected(node, now, _effects);
         }
 
-        if (dialled.Error is { ClosedEndpoints: not null })
+        if (dialled.Error is { ClosedEndpoints: not null } closed)
         {
-            Warn($"{endpoint.Contact} closed the connection. Its node has not started yet, or runs an older version. "
+            Warn($"Cannot connect to {endpoint.Contact}: {closed.Message}. "
                 + "The client will retry, and also try Akka.Remote, which needs the node to reach this host.");
         }
         else if (dialled.Error is { } error)

@@ -15,6 +15,7 @@ namespace Dynamo.Client;
 /// owner of its key, which saves a network hop. <c>Get</c>, <c>Put</c>, <c>Delete</c> and <c>Increment</c> report
 /// failures in their result, and throw only for invalid arguments, cancellation or a failing <see cref="Resolver"/>.
 /// <c>Read</c>, <c>Write</c> and <c>Update</c> work with objects, and throw <see cref="DynamoException"/> on failure.
+/// Most applications need only <see cref="IDynamoClient"/>, which this class implements.
 /// <code>
 /// var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] });
 /// var read = await client.Get("carts", "alice");
@@ -28,15 +29,18 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     private readonly AsyncRequestTracker _asyncRequests;
     private readonly ImmutableSortedDictionary<string, Resolver> _resolvers;
     private readonly ImmutableSortedDictionary<string, BucketIndex> _indexes;
+    private readonly ClientStatus _status;
     private readonly IValueFormat _format;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<string, bool> _bucketsWarnedAbout = new(StringComparer.Ordinal);
     private readonly KeyUpdateLocks _updateLocks = new();
 
-    private DynamoClient(IActorRef actor, AsyncRequestTracker asyncRequests, DynamoClientOptions options, ILoggingAdapter log)
+    private DynamoClient(
+        IActorRef actor, AsyncRequestTracker asyncRequests, ClientStatus status, DynamoClientOptions options,
+        ILoggingAdapter log)
     {
         (Actor, Timeout, _log) = (actor, options.Timeout, log);
-        _asyncRequests = asyncRequests;
+        (_asyncRequests, _status) = (asyncRequests, status);
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _indexes = options.Indexes;
         _format = options.Format;
@@ -47,6 +51,9 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// and <see cref="Client.Increment"/> as messages and responds to each with a <see cref="DynamoReply"/>.
     /// </summary>
     public IActorRef Actor { get; }
+
+    /// <summary>Whether requests currently go to <see cref="DynamoClientOptions.FallbackContacts"/>.</summary>
+    public bool IsUsingFallback => _status.IsUsingFallback;
 
     /// <summary>Returns the fallback configuration for applications that address a node's actors by path.</summary>
     /// <remarks>
@@ -90,11 +97,13 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         var contacts = options.ValidateAndParseContacts();
         var tls = options.Tls ?? DynamoClientTls.Of(system.Settings.Config);
         var handshake = tls is null ? null : new ClientTlsHandshake(tls);
-        var asyncRequests = new AsyncRequestTracker();
-        var props = Props.Create(() => new ClientActor(options, contacts, tls, handshake, asyncRequests)).WithDeploy(Deploy.Local);
+        var (asyncRequests, status) = (new AsyncRequestTracker(), new ClientStatus());
+        var props = Props.Create(() => new ClientActor(options, contacts, tls, handshake, asyncRequests, status, false))
+            .WithDeploy(Deploy.Local);
         if (system.Dispatchers.HasDispatcher(ClientProtocol.Dispatcher)) props = props.WithDispatcher(ClientProtocol.Dispatcher);
         var actor = system.ActorOf(props);
-        return new DynamoClient(actor, asyncRequests, options, Logging.GetLogger(system, ClientActor.LogSource));
+        return new DynamoClient(
+            actor, asyncRequests, status, options, Logging.GetLogger(system, ClientActor.LogSource));
     }
 
     /// <inheritdoc cref="Get(string,string,CancellationToken,GetOptions,bool,bool?)"/>
@@ -172,7 +181,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         var outcome = await Send("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
         var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
-        var written = await Put(key, WithIndexTerms(key, merged), ((Found)outcome).Context, cancellationToken, new PutOptions { Timeout = call.Remaining }).ConfigureAwait(false);
+        var found = (Found)outcome;
+        var ttl = new PendingWrite(merged, PutOptions.None, PendingWrite.ExpiryOf(found.Siblings))
+            .TtlAt(DateTimeOffset.UtcNow);
+        var written = await Put(
+            key, WithIndexTerms(key, merged), found.Context, cancellationToken,
+            new PutOptions { Timeout = call.Remaining, Ttl = ttl }).ConfigureAwait(false);
         return new ReadAnswer(key, outcome, merged) { WrittenBack = written.Outcome };
     }
 
@@ -291,6 +305,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// <exception cref="DynamoException">The listing failed, and the names returned so far are incomplete.</exception>
     public async IAsyncEnumerable<string> Buckets(string type, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        if (TypedBucket.ValidateType(type) is { } error) throw new ArgumentException(error.Message, nameof(type));
         await foreach (var name in ListNames(type == TypedBucket.Default ? null : TypedBucket.OfType(type), cancellationToken).ConfigureAwait(false))
             yield return Encoding.UTF8.GetString(name.Span);
     }
@@ -308,7 +323,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
                 page = Send("list", key, new AsyncRequest(step), CancellationToken.None);
                 var outcome = await page.WaitAsync(cancellationToken).ConfigureAwait(false);
                 if (outcome is not Listing listing) throw new DynamoException(key, outcome);
-                foreach (var name in listing.Names) yield return name;
+                foreach (var name in listing.Names)
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    yield return name;
+                }
+
                 if (listing.Last) yield break;
                 step = step with { Step = ListingStep.Continue };
             }

@@ -7,6 +7,11 @@ namespace Dynamo.Client;
 /// <summary>The options of a <see cref="DynamoClient"/>.</summary>
 public sealed record DynamoClientOptions
 {
+    private readonly IReadOnlyDictionary<string, Resolver> _resolvers =
+        ImmutableSortedDictionary<string, Resolver>.Empty;
+
+    private readonly IValueFormat _format = JsonFormat.Web;
+
     /// <summary>The nodes to contact first, as <c>host:port</c> of their Akka.Remote port (9001 if omitted).</summary>
     /// <remarks>
     /// One reachable contact is enough, because the client discovers the other nodes from the ring. A host is a DNS
@@ -67,12 +72,18 @@ public sealed record DynamoClientOptions
     public ResendPolicy Resend { get; init; } = ResendPolicy.WithContext;
 
     /// <summary>The merge functions that resolve siblings, by bucket; none by default.</summary>
-    public IReadOnlyDictionary<string, Resolver> Resolvers { get; init; } =
-        ImmutableSortedDictionary<string, Resolver>.Empty;
+    public IReadOnlyDictionary<string, Resolver> Resolvers
+    {
+        get => _resolvers;
+        init => _resolvers = ObjectResolver.BindAll(value, _format);
+    }
 
-    /// <summary>The serialization format of objects; JSON by default.</summary>
-    /// <remarks>Set it before calling the methods of <see cref="Merging"/>, which capture it.</remarks>
-    public IValueFormat Format { get; init; } = JsonFormat.Web;
+    /// <summary>The serialization format of objects, also for merge functions; JSON by default.</summary>
+    public IValueFormat Format
+    {
+        get => _format;
+        init => (_format, _resolvers) = (value, ObjectResolver.BindAll(_resolvers, value));
+    }
 
     /// <summary>The secondary index definitions, by bucket; see <see cref="Indexing"/>.</summary>
     internal ImmutableSortedDictionary<string, BucketIndex> Indexes { get; init; } =

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
 using System.Text;
+using System.Text.Json.Serialization;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
 
 /// <summary>The result of a get: the key's value or siblings and its causal context, or a failure.</summary>
-public sealed class ReadAnswer
+[JsonConverter(typeof(JsonViewConverter))]
+public sealed class ReadAnswer : IJsonView
 {
     private readonly ReadOnlyMemory<byte> _context;
 
@@ -46,12 +49,17 @@ public sealed class ReadAnswer
     /// <summary>The outcome of writing <see cref="Merged"/> back; null if no write-back was attempted.</summary>
     public Outcome? WrittenBack { get; init; }
 
+    /// <summary>The exception from the bucket's <see cref="Resolver"/> in a multi-key get.</summary>
+    internal Exception? MergeError { get; init; }
+
     /// <summary>The value, merged if there are several siblings; null if the key was not found.</summary>
+    /// <remarks>In a result of <c>GetMany</c>, it rethrows any exception from the resolver.</remarks>
     /// <exception cref="InvalidOperationException">The get failed, or there are siblings and no resolver.</exception>
     public Value? Value => Succeeded().Merged ?? Siblings switch
     {
         [] => null,
         [var only] => only.Value,
+        _ when MergeError is not null => Rethrow(MergeError),
         _ => throw new InvalidOperationException(
             $"{Key} has {Siblings.Length} siblings and its bucket has no resolver. Add one, or read Siblings."),
     };
@@ -65,6 +73,27 @@ public sealed class ReadAnswer
     /// </exception>
     public ReadOnlyMemory<byte> Context => WrittenBack is Stored stored ? stored.Context : Succeeded()._context;
 
+    /// <inheritdoc/>
+    public override string ToString() => $"{Key}: {Outcome.Message}";
+
+    object IJsonView.ToJsonView() => new
+    {
+        Key,
+        IsSuccess,
+        Outcome = Outcome.GetType().Name,
+        Outcome.Message,
+        Value = Merged ?? (Siblings is [var only] ? only.Value : null),
+        Siblings = Siblings.Select(static sibling => sibling.Value),
+        Count,
+        Context = IsSuccess ? Context.ToArray() : null,
+    };
+
+    private static Value? Rethrow(Exception error)
+    {
+        ExceptionDispatchInfo.Throw(error);
+        return null;
+    }
+
     private ReadAnswer Succeeded() =>
         IsSuccess ? this : throw new InvalidOperationException($"The get of {Key} failed. {Outcome.Message}");
 }
@@ -72,7 +101,8 @@ public sealed class ReadAnswer
 /// <summary>The result of a put, delete or increment.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Outcome">The outcome: Stored, NotFound (nothing to delete) or a failure.</param>
-public sealed record WriteAnswer(Key Key, Outcome Outcome)
+[JsonConverter(typeof(JsonViewConverter))]
+public sealed record WriteAnswer(Key Key, Outcome Outcome) : IJsonView
 {
     /// <summary>Whether the write quorum acknowledged the write, or there was nothing to delete.</summary>
     public bool IsSuccess => Outcome.IsSuccess;
@@ -96,4 +126,26 @@ public sealed record WriteAnswer(Key Key, Outcome Outcome)
         NotFound notFound => notFound.Context,
         _ => throw new InvalidOperationException($"The write of {Key} failed. {Outcome.Message}"),
     };
+
+    /// <summary>The exception from the application's serializer or index selector in a multi-key write.</summary>
+    internal Exception? Cause { get; init; }
+
+    object IJsonView.ToJsonView() => new
+    {
+        Key,
+        IsSuccess,
+        MayTakeEffect,
+        Outcome = Outcome.GetType().Name,
+        Outcome.Message,
+        Siblings = Siblings.Select(static sibling => sibling.Value),
+        Count,
+        Context = Outcome is Stored or NotFound ? Context.ToArray() : null,
+    };
+
+    // The generated method would read Context, which throws after a failure.
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append("Key = ").Append(Key).Append(", Outcome = ").Append(Outcome);
+        return true;
+    }
 }

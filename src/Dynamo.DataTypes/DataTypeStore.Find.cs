@@ -65,7 +65,12 @@ public abstract partial class DataTypeStore
                 time => Execute(request with { Timeout = time }, cancellationToken), null, static _ => false,
                 cancellationToken).ConfigureAwait(false);
             if (outcome is not Matches page) throw new DynamoException(PlaceholderKeyOf(range.Bucket), outcome);
-            foreach (var entry in page.Places) yield return entry;
+            foreach (var entry in page.Places)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return entry;
+            }
+
             if (page.Last) yield break;
             range = range with { After = page.Places[^1] };
         }

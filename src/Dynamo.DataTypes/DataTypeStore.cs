@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -122,7 +123,8 @@ public abstract partial class DataTypeStore
 /// <summary>The exception thrown when a typed operation fails. Inspect <see cref="Outcome"/> for the cause.</summary>
 /// <param name="key">The key of the operation.</param>
 /// <param name="outcome">The outcome of the request, which supplies the message.</param>
-public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key}: {outcome.Message}")
+[JsonConverter(typeof(JsonViewConverter))]
+public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key}: {outcome.Message}"), IJsonView
 {
     /// <summary>The key of the operation.</summary>
     public Key Key { get; } = key;
@@ -131,5 +133,11 @@ public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key
     public Outcome Outcome { get; } = outcome;
 
     /// <summary>Whether the write may have been applied anyway. If so, retrying an increment may count twice.</summary>
-    public bool MayTakeEffect => Outcome.IsSuccess || Outcome is TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
+    public bool MayTakeEffect =>
+        Outcome.IsSuccess || Outcome is TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
+
+    /// <summary>Whether the cluster was unreachable, overloaded or not ready, so that a retry may succeed.</summary>
+    public bool IsTransient => Outcome is TimedOut or Unavailable or Overloaded or NotReady;
+
+    object IJsonView.ToJsonView() => new { Key, Outcome = Outcome.GetType().Name, Message, MayTakeEffect, IsTransient };
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Dynamo.Client;
 using Dynamo.Hosting;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -8,8 +9,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class DynamoAkkaServices
 {
     /// <summary>
-    /// Registers the <see cref="DynamoClient"/> from <c>WithDynamoClient</c> as a singleton, for use by endpoints,
-    /// health checks and the distributed cache.
+    /// Registers the client from <c>WithDynamoClient</c> as <see cref="IDynamoClient"/> and <see cref="DynamoClient"/>,
+    /// for use by endpoints, health checks and the distributed cache.
     /// </summary>
     /// <remarks>
     /// <code>
@@ -18,7 +19,11 @@ public static class DynamoAkkaServices
     /// </code>
     /// </remarks>
     /// <param name="services">The service collection. <c>AddAkka</c> may be called before or after this method.</param>
-    public static IServiceCollection AddDynamoClientFromAkka(this IServiceCollection services) =>
-        services.AddSingleton(static provider => (provider.GetService<ActorSystem>()
-            ?? throw new InvalidOperationException("The application has no actor system. Call AddAkka(…) to add one.")).GetDynamoClient());
+    public static IServiceCollection AddDynamoClientFromAkka(this IServiceCollection services)
+    {
+        services.TryAddSingleton<IDynamoClient>(static provider => provider.GetRequiredService<DynamoClient>());
+        return services.AddSingleton(static provider => (provider.GetService<ActorSystem>()
+            ?? throw new InvalidOperationException("The application has no actor system. Call AddAkka(…) to add one."))
+            .GetDynamoClient());
+    }
 }

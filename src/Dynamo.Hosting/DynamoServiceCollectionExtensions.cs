@@ -1,14 +1,16 @@
 using Dynamo.Client;
 using Dynamo.Hosting;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods that register a <see cref="DynamoClient"/> and its health check.</summary>
+/// <summary>Extension methods that register the client and its health check.</summary>
+/// <remarks>The same instance serves as <see cref="IDynamoClient"/> and as <see cref="DynamoClient"/>.</remarks>
 public static class DynamoServiceCollectionExtensions
 {
-    /// <summary>Adds a singleton <see cref="DynamoClient"/> that starts and stops with the host.</summary>
+    /// <summary>Adds a singleton <see cref="IDynamoClient"/> that starts and stops with the host.</summary>
     /// <remarks>
     /// <code>
     /// builder.Services.AddDynamoClient(builder.Configuration.GetSection("Dynamo"), o => o.Merge&lt;Cart&gt;("carts", Cart.Merge));
@@ -27,7 +29,7 @@ public static class DynamoServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Adds a singleton <see cref="DynamoClient"/> configured by a connection string, such as one from .NET Aspire:
+    /// Adds a singleton <see cref="IDynamoClient"/> configured by a connection string, such as one from .NET Aspire:
     /// <c>ConnectionStrings:store</c> in the settings, <c>ConnectionStrings__store</c> in the environment.
     /// </summary>
     /// <remarks>
@@ -47,14 +49,14 @@ public static class DynamoServiceCollectionExtensions
             configure);
     }
 
-    /// <summary>Adds a singleton <see cref="DynamoClient"/> that starts and stops with the host.</summary>
+    /// <summary>Adds a singleton <see cref="IDynamoClient"/> that starts and stops with the host.</summary>
     /// <param name="services">The application's services.</param>
     /// <param name="options">The contacts, timeouts and limits.</param>
     public static IServiceCollection AddDynamoClient(this IServiceCollection services, DynamoClientOptions options) =>
         services.AddDynamoClient(_ => options, null);
 
     /// <summary>Adds a health check that reads from the cluster.</summary>
-    /// <remarks>It reports degraded if the cluster is overloaded or only one replica responds.</remarks>
+    /// <remarks>It reports degraded on overload, or if only one replica or the fallback cluster responds.</remarks>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name.</param>
     /// <param name="failureStatus">The status to report if the read fails; unhealthy by default.</param>
@@ -78,6 +80,7 @@ public static class DynamoServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.AddSingleton(provider => new ClientHost(provider, () => configure is null ? read(provider) : configure(read(provider))));
         services.AddSingleton(static provider => provider.GetRequiredService<ClientHost>().Client);
+        services.TryAddSingleton<IDynamoClient>(static provider => provider.GetRequiredService<DynamoClient>());
         return services.AddHostedService(static provider => provider.GetRequiredService<ClientHost>());
     }
 }

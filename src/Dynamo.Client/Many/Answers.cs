@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
+using System.Text.Json.Serialization;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -43,7 +44,8 @@ public sealed class Answers<T> : IAsyncEnumerable<T>
 
 /// <summary>The result for one object of a multi-key read or an index query.</summary>
 /// <typeparam name="T">The object's type.</typeparam>
-public sealed class ReadItem<T>
+[JsonConverter(typeof(JsonViewConverter))]
+public sealed class ReadItem<T> : IJsonView
 {
     private readonly T? _value;
 
@@ -56,8 +58,8 @@ public sealed class ReadItem<T>
     public string Name => Key.NameText;
 
     /// <summary>
-    /// The error, or null on success: a <see cref="DynamoException"/> if the read failed, or a
-    /// <see cref="FormatException"/> if the value could not be deserialized.
+    /// The error, or null on success: a <see cref="DynamoException"/> if the read failed, a
+    /// <see cref="FormatException"/> if the value could not be deserialized, or the merge function's exception.
     /// </summary>
     public Exception? Error { get; }
 
@@ -72,4 +74,9 @@ public sealed class ReadItem<T>
             return _value;
         }
     }
+
+    /// <inheritdoc/>
+    public override string ToString() => Error?.Message ?? $"{Key}: {_value?.ToString() ?? "Not found."}";
+
+    object IJsonView.ToJsonView() => new { Key, Name, Value = _value, Error = Error?.Message };
 }

@@ -4,8 +4,8 @@ namespace Dynamo.Client;
 
 /// <content>Multi-key calls.</content>
 /// <remarks>
-/// In a multi-key call, each key has its own result. Concurrency adapts to the cluster's load, and a request that is
-/// rejected as overloaded is retried until its timeout.
+/// In a multi-key call, each key has its own result, even an invalid one. Concurrency adapts to the cluster's load,
+/// and a request that is rejected as overloaded is retried until its timeout.
 /// <code>
 /// await foreach (var cart in client.ReadMany&lt;Cart&gt;("carts", names)) Console.WriteLine(cart.Value);
 /// var failed = (await client.WriteMany("carts", carts)).Where(write => !write.IsSuccess);
@@ -21,7 +21,7 @@ public sealed partial class DynamoClient
     /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<ReadItem<T>> ReadMany<T>(
         string bucket, IEnumerable<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        ReadMany<T>(keys.Select(key => Key.Of(bucket, key)), options, cancellationToken);
+        ReadMany<T>(keys.Select(key => BatchKey(bucket, key)), options, cancellationToken);
 
     /// <inheritdoc cref="ReadMany{T}(string,IEnumerable{string},GetOptions,CancellationToken)"/>
     /// <summary>Reads many objects concurrently. Each key succeeds or fails separately.</summary>
@@ -38,7 +38,7 @@ public sealed partial class DynamoClient
                 var read = await ReadOrThrow(key, options ?? GetOptions.None, CallWithoutRetries(options?.Timeout), cancel).ConfigureAwait(false);
                 return new ReadItem<T>(key, ValueOf(read) is { } value ? _format.Read<T>(key, value) : default);
             }
-            catch (Exception fault) when (fault is DynamoException or FormatException)
+            catch (Exception fault) when (!cancel.IsCancellationRequested)
             {
                 return new ReadItem<T>(key, default, fault);
             }
@@ -46,6 +46,7 @@ public sealed partial class DynamoClient
     }
 
     /// <summary>Writes many objects to a bucket concurrently, each replacing its key's current value.</summary>
+    /// <remarks>If a key occurs more than once, its last entry wins.</remarks>
     /// <param name="bucket">The bucket, 1..255 bytes.</param>
     /// <param name="items">The objects by key, such as a dictionary.</param>
     /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
@@ -54,7 +55,7 @@ public sealed partial class DynamoClient
     public Answers<WriteAnswer> WriteMany<T>(
         string bucket, IEnumerable<KeyValuePair<string, T>> items, PutOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        WriteMany(items.Select(item => KeyValuePair.Create(Key.Of(bucket, item.Key), item.Value)), options, cancellationToken);
+        WriteMany(WithBatchKeys(bucket, items), options, cancellationToken);
 
     /// <inheritdoc cref="WriteMany{T}(string,IEnumerable{KeyValuePair{string,T}},PutOptions,CancellationToken)"/>
     /// <summary>Writes many objects concurrently, each replacing its key's current value.</summary>
@@ -62,23 +63,7 @@ public sealed partial class DynamoClient
         IEnumerable<KeyValuePair<Key, T>> items, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(items);
-        return ExecuteMany(items, ExecuteOne, static result => result.Outcome is Overloaded, options?.Timeout, cancellationToken);
-
-        async Task<WriteAnswer> ExecuteOne(KeyValuePair<Key, T> item, CancellationToken cancel)
-        {
-            ArgumentNullException.ThrowIfNull(item.Value, nameof(items));
-            var value = ToValue(item.Key, item.Value);
-            try
-            {
-                var (_, written) = await Replace(item.Key, _ => value, _ => options ?? PutOptions.None, CallWithoutRetries(options?.Timeout), cancel)
-                    .ConfigureAwait(false);
-                return written!;
-            }
-            catch (DynamoException fault)
-            {
-                return new WriteAnswer(item.Key, fault.Outcome);
-            }
-        }
+        return WriteEach(items, WriteRules.Of(options), cancellationToken);
     }
 
     /// <summary>Reads the values and causal contexts of many keys in a bucket concurrently.</summary>
@@ -89,7 +74,7 @@ public sealed partial class DynamoClient
     /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<ReadAnswer> GetMany(
         string bucket, IEnumerable<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
-        GetMany(keys.Select(key => Key.Of(bucket, key)), options, cancellationToken);
+        GetMany(keys.Select(key => BatchKey(bucket, key)), options, cancellationToken);
 
     /// <inheritdoc cref="GetMany(string,IEnumerable{string},GetOptions,CancellationToken)"/>
     /// <summary>Reads the values and causal contexts of many keys concurrently.</summary>
@@ -98,21 +83,103 @@ public sealed partial class DynamoClient
     {
         ArgumentNullException.ThrowIfNull(keys);
         return ExecuteMany(
-            keys, (key, cancel) => Get(key, cancel, options), static result => result.Outcome is Overloaded, options?.Timeout,
-            cancellationToken);
+            keys, ExecuteOne, static result => result.Outcome is Overloaded, options?.Timeout, cancellationToken);
+
+        async Task<ReadAnswer> ExecuteOne(Key key, CancellationToken cancel)
+        {
+            ArgumentNullException.ThrowIfNull(key);
+            var request = new AsyncRequest(new GetRequest(key, options ?? GetOptions.None));
+            var outcome = await Send("get", key, request, cancel).ConfigureAwait(false);
+            try
+            {
+                return new ReadAnswer(key, outcome, MergeSiblings(key, outcome));
+            }
+            catch (Exception fault) when (!cancel.IsCancellationRequested)
+            {
+                return new ReadAnswer(key, outcome) { MergeError = fault };
+            }
+        }
     }
 
     /// <summary>Executes many puts concurrently, each with its own context and options.</summary>
+    /// <remarks>
+    /// Puts of the same key run in input order. Each replaces the previous one if it has the same context or none, and
+    /// the two are fewer than 100,000 keys apart. Otherwise they become siblings.
+    /// </remarks>
     /// <param name="puts">The puts.</param>
     /// <param name="cancellationToken">Cancels the call. Writes already sent may still take effect.</param>
     /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
     public Answers<WriteAnswer> PutMany(IEnumerable<Put> puts, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(puts);
-        return ExecuteMany(
-            puts, (put, cancel) => Put(put.Key, put.Value, put.Context, cancel, put.Options),
-            static result => result.Outcome is Overloaded, null, cancellationToken);
+        return new Answers<WriteAnswer>(Execute, cancellationToken);
+
+        IAsyncEnumerable<(int, WriteAnswer)> Execute(CancellationToken cancel)
+        {
+            var history = new PutHistory();
+            return new MultiKeyExecutor<Put, WriteAnswer>(puts, ExecuteOne, IsRejection, Timeout)
+            {
+                KeyOf = static put => put.Key,
+            }.Execute(cancel);
+
+            async Task<WriteAnswer> ExecuteOne(Put put, CancellationToken cancelOne)
+            {
+                var written = await Put(put.Key, put.Value, history.ContextFor(put), cancelOne, put.Options)
+                    .ConfigureAwait(false);
+                if (written.IsSuccess) history.Add(put, written.Context);
+                return written;
+            }
+        }
     }
+
+    private Answers<WriteAnswer> WriteEach<T>(
+        IEnumerable<KeyValuePair<Key, T>> items, WriteRules rules, CancellationToken cancellationToken)
+    {
+        var executor = new MultiKeyExecutor<KeyValuePair<Key, T>, WriteAnswer>(
+            items, ExecuteOne, IsRejection, rules.Timeout ?? Timeout)
+        {
+            KeyOf = static item => item.Key,
+        };
+        return new Answers<WriteAnswer>(executor.Execute, cancellationToken);
+
+        async Task<WriteAnswer> ExecuteOne(KeyValuePair<Key, T> item, CancellationToken cancel)
+        {
+            try
+            {
+                ArgumentNullException.ThrowIfNull(item.Value, nameof(items));
+                var (value, call) = (ToValue(item.Key, item.Value), CallWithoutRetries(rules.Timeout));
+                return (await Overwrite(item.Key, value, rules, call, cancel).ConfigureAwait(false))!;
+            }
+            catch (DynamoException fault)
+            {
+                return new WriteAnswer(item.Key, fault.Outcome);
+            }
+            catch (Exception fault) when (!cancel.IsCancellationRequested)
+            {
+                var rejection = new BadRequest($"The object cannot be serialized or indexed: {fault.Message}");
+                return new WriteAnswer(item.Key, rejection) { Cause = fault };
+            }
+        }
+    }
+
+    // An invalid key fails only its own entry. An invalid bucket still throws, before the first request.
+    private static Key BatchKey(string bucket, string key)
+    {
+        try
+        {
+            return KeyIn(bucket, key);
+        }
+        catch (ArgumentException)
+        {
+            return KeyIn(bucket, "*").WithInvalidName(key);
+        }
+    }
+
+    private static IEnumerable<KeyValuePair<Key, T>> WithBatchKeys<T>(
+        string bucket, IEnumerable<KeyValuePair<string, T>> items) =>
+        items.Select(item => KeyValuePair.Create(BatchKey(bucket, item.Key), item.Value));
+
+    private static bool IsRejection(WriteAnswer write) => write.Outcome is Overloaded;
 
     // The concurrency window must see every overload rejection, so the individual calls do not retry.
     private Call CallWithoutRetries(TimeSpan? timeout) => new(timeout ?? Timeout) { RetriesOnOverload = false };

@@ -16,6 +16,9 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
     private static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64);
 
+    /// <summary>Returns an item's key, if items with the same key must run in input order; else null.</summary>
+    public Func<TItem, object>? KeyOf { get; init; }
+
     /// <summary>Yields the results in completion order, each with its item's index.</summary>
     public async IAsyncEnumerable<(int Index, TResult Result)> Execute([EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -23,6 +26,8 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
         using var remaining = items.GetEnumerator();
         var window = new ConcurrencyWindow();
         var completions = Channel.CreateUnbounded<Completion>(new UnboundedChannelOptions { SingleReader = true });
+        // For each key with a request in flight, the later items. They count towards the window.
+        var waiting = new Dictionary<object, Queue<Request>>();
         var (next, inFlight, hasMore) = (0, 0, true);
         try
         {
@@ -31,7 +36,7 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
                 while (hasMore && inFlight < window.Size && (hasMore = remaining.MoveNext()))
                 {
                     inFlight++;
-                    Begin(new Request(next++, remaining.Current, Now + timeout), TimeSpan.Zero);
+                    BeginOrQueue(new Request(next++, remaining.Current, Now + timeout));
                 }
 
                 if (inFlight == 0) yield break;
@@ -50,12 +55,26 @@ internal sealed class MultiKeyExecutor<TItem, TResult>(
 
                 window.OnResponse();
                 inFlight--;
+                BeginNextAfter(completion.Request);
                 yield return (completion.Request.Index, result);
             }
         }
         finally
         {
             await abandoned.CancelAsync().ConfigureAwait(false);
+        }
+
+        void BeginOrQueue(Request request)
+        {
+            if (KeyOf?.Invoke(request.Item) is { } key && !waiting.TryAdd(key, [])) waiting[key].Enqueue(request);
+            else Begin(request, TimeSpan.Zero);
+        }
+
+        void BeginNextAfter(Request request)
+        {
+            if (KeyOf?.Invoke(request.Item) is not { } key) return;
+            if (waiting[key].TryDequeue(out var later)) Begin(later with { Deadline = Now + timeout }, TimeSpan.Zero);
+            else waiting.Remove(key);
         }
 
         void Begin(Request request, TimeSpan pause) => _ = Run(request, window.Begin(), pause);

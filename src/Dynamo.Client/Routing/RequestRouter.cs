@@ -33,7 +33,6 @@ internal sealed partial class RequestRouter
     private int _maxValueBytes = RecordCodec.MaxBodyBytes;
     private int _protocolLevel;
     private bool _hasReportedLevel;
-    private bool _hasFallenBack;
     private Instant _fallBackAt = Instant.Never;
 
     public RequestRouter(RouterSettings settings)
@@ -54,6 +53,9 @@ internal sealed partial class RequestRouter
 
     /// <summary>Whether any node of the linked cluster is healthy.</summary>
     public bool IsFallbackAvailable { get; set; }
+
+    /// <summary>Whether new requests go to the linked cluster.</summary>
+    public bool HasFallenBack { get; private set; }
 
     public int InFlight => _requests.Count + _openGets;
 
@@ -91,7 +93,7 @@ internal sealed partial class RequestRouter
             _ => throw new ArgumentException($"A client cannot send a {request.GetType().Name}.", nameof(request)),
         };
         var timeout = left ?? requestedTimeout ?? _settings.Timeout;
-        if ((Validate(timeout) ?? Validate(request)) is { } rejection)
+        if ((Validate(timeout) ?? Validate(key) ?? Validate(request)) is { } rejection)
         {
             effects.Add(new RouterEffect.Done(caller, rejection));
             return;
@@ -101,7 +103,7 @@ internal sealed partial class RequestRouter
         // A listing continues in the cluster in which it began.
         var usesFallback = request is ReadListing { Step: not ListingStep.Begin } next
             ? _settings.HasFallback && !_listings.ContainsKey(next.Listing)
-            : _hasFallenBack;
+            : HasFallenBack;
         if (usesFallback)
         {
             effects.Add(new RouterEffect.FallBack(request, caller, timeout));
@@ -181,16 +183,17 @@ internal sealed partial class RequestRouter
     private void UpdateFallbackState(Instant now)
     {
         if (!_settings.HasFallback) return;
-        _hasFallenBack &= !IsAvailable && IsFallbackAvailable;
+        HasFallenBack &= !IsAvailable && IsFallbackAvailable;
         if (IsAvailable) _fallBackAt = Instant.Never;
-        else if (!_hasFallenBack && _fallBackAt == Instant.Never) _fallBackAt = now + _settings.NodeTimeout;
+        else if (!HasFallenBack && _fallBackAt == Instant.Never) _fallBackAt = now + _settings.NodeTimeout;
     }
 
     // Hands requests to the linked cluster, except writes that may have taken effect here and must not be repeated.
     private void FallBack(Instant now, List<RouterEffect> effects)
     {
-        (_hasFallenBack, _fallBackAt) = IsFallbackAvailable ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
-        if (!_hasFallenBack) return;
+        (HasFallenBack, _fallBackAt) =
+            IsFallbackAvailable ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
+        if (!HasFallenBack) return;
         foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.MayHaveExecuted || r.MayResend(_settings.Resend))).ToList())
         {
             _requests.Remove(routed.Id);
@@ -224,6 +227,15 @@ internal sealed partial class RequestRouter
             : null;
     }
 
+    // Multi-key calls pass invalid keys on, so that each gets its own outcome; see Key.WithInvalidName.
+    private static BadRequest? Validate(Key key) => key.Name.Length switch
+    {
+        0 => new BadRequest($"The key is empty or not valid Unicode text; a key has 1 to {Key.MaxNameBytes} bytes."),
+        > Key.MaxNameBytes and var length =>
+            new BadRequest($"The key has {length} bytes; at most {Key.MaxNameBytes} are allowed."),
+        _ => null,
+    };
+
     // Rejects what no node would accept. A node that cannot decode one request drops its whole batch.
     private Outcome? Validate(ClientRequest request)
     {
@@ -237,6 +249,7 @@ internal sealed partial class RequestRouter
             request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
         if (context.Length > maxContextBytes)
             return new BadContext($"The context has more than {maxContextBytes} bytes.");
+        if (FindRequest.Reject(request, rings: null) is { } invalid) return invalid;
         if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
         if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Akka.Event;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -49,7 +48,8 @@ public sealed partial class DynamoClient
     /// <remarks>
     /// Siblings are merged before the change, and again afterwards if other clients wrote concurrently, so the bucket
     /// needs a merge function (<see cref="Merging.Merge{T}(DynamoClientOptions,string,Func{T,T,T})"/>). With
-    /// <c>KeepLatest</c>, or in a last-write-wins bucket, concurrent updates can be lost.
+    /// <c>KeepLatest</c>, or in a last-write-wins bucket, concurrent updates can be lost. The object keeps its
+    /// metadata, the index fields that other clients set, and its expiry time unless the options have a TTL.
     /// <code>
     /// await client.Update&lt;Cart&gt;("carts", "alice", cart => (cart ?? Cart.Empty).Add("milk"));
     /// </code>
@@ -74,13 +74,7 @@ public sealed partial class DynamoClient
     public Task<T?> Update<T>(string bucket, string key, Func<T?, T?> change, CancellationToken cancellationToken) =>
         Update(bucket, key, change, null, cancellationToken);
 
-    // The same calls for raw values, on which the typed calls are built.
-
-    // Concurrent writers merge too, so fewer rounds usually suffice. The next writer merges any remaining siblings.
-    private const int MaxMerges = 8;
-
-    // Above this many siblings, other writers are merging them too, so it pays to back off and read again.
-    private const int ContendedSiblingCount = 4;
+    // The same calls for raw values.
 
     /// <summary>The default timeout of a call; see <see cref="DynamoClientOptions.Timeout"/>.</summary>
     public TimeSpan Timeout { get; }
@@ -97,7 +91,8 @@ public sealed partial class DynamoClient
     public Task Write(Key key, Value value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(value);
-        return Replace(key, WithIndexTerms(key, value), options, cancellationToken);
+        var rules = WriteRules.Of(options);
+        return Overwrite(key, WithIndexTerms(key, value), rules, CallFor(rules), cancellationToken);
     }
 
     /// <summary>
@@ -106,9 +101,10 @@ public sealed partial class DynamoClient
     /// </summary>
     /// <inheritdoc cref="Update{T}(string,string,Func{T,T},PutOptions,CancellationToken)"/>
     public Task<Value?> Update(Key key, Func<Value?, Value?> change, PutOptions? options = null, CancellationToken cancellationToken = default) =>
-        Update(key, change, _ => options, options?.Timeout ?? Timeout, cancellationToken);
+        UpdateValue(key, change, WriteRules.Of(options), cancellationToken);
 
     /// <summary>Reads, modifies and writes a value, with options that depend on it, such as its TTL.</summary>
+    /// <remarks>The options alone determine the TTL: the current expiry time is not kept.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="change">A function from the current value to the new one. Null means no value.</param>
     /// <param name="optionsOf">Returns the options for writing a changed or merged value (null for a delete).</param>
@@ -118,6 +114,7 @@ public sealed partial class DynamoClient
         Update(key, change, optionsOf, Timeout, cancellationToken);
 
     /// <summary>Reads, modifies and writes a value within a timeout, with options that depend on the value.</summary>
+    /// <remarks>The options alone determine the TTL: the current expiry time is not kept.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="change">A function from the current value to the new one. Null means no value.</param>
     /// <param name="optionsOf">Returns the options for writing a changed or merged value (null for a delete).</param>
@@ -126,8 +123,16 @@ public sealed partial class DynamoClient
     public async Task<Value?> Update(
         Key key, Func<Value?, Value?> change, Func<Value?, PutOptions?> optionsOf, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(optionsOf);
+        var rules = new WriteRules(optionsOf, timeout) { KeepsExpiry = false };
+        return await UpdateValue(key, change, rules, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<Value?> UpdateValue(
+        Key key, Func<Value?, Value?> change, WriteRules rules, CancellationToken cancellationToken)
+    {
         ArgumentNullException.ThrowIfNull(change);
-        return await Change(key, Changed, optionsOf, timeout, cancellationToken).ConfigureAwait(false);
+        return await Change(key, Changed, rules, cancellationToken).ConfigureAwait(false);
 
         Value? Changed(Value? found)
         {
@@ -135,110 +140,6 @@ public sealed partial class DynamoClient
             return changed is null || ReferenceEquals(changed, found) ? changed : WithIndexTerms(key, changed);
         }
     }
-
-    // The value that `change` returns must already contain its index terms.
-    private async Task<Value?> Change(
-        Key key, Func<Value?, Value?> change, Func<Value?, PutOptions?> optionsOf, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(optionsOf);
-        ArgumentNullException.ThrowIfNull(key);
-        // Fail on the first update, instead of on the first conflict in production.
-        if (!_resolvers.TryGetValue(key.Bucket, out var resolver))
-            throw new InvalidOperationException(
-                $"Update needs a merge function for {TypedBucket.Show(key.Bucket)}. Add one to the client's options with "
-                + $".Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …), or store the objects as maps, which merge automatically.");
-        if (Merging.KeepsLatest(resolver) && _bucketsWarnedAbout.TryAdd(key.Bucket, true))
-            _log.Warning(
-                "{0}", $"Update in {TypedBucket.Show(key.Bucket)} may lose changes: KeepLatest keeps only one of several concurrent updates. "
-                + $"Use .Merge<T>({BucketArguments(key.Bucket)}, (a, b) => …) in the client's options instead, or store the objects as maps.");
-        var call = new Call(timeout);
-        using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken).ConfigureAwait(false);
-        var (value, written) = await Replace(key, change, OptionsWithReturnBody, call, cancellationToken)
-            .ConfigureAwait(false);
-        // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
-        for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
-        {
-            var (siblings, context) = (written.Siblings, written.Context);
-            value = WithIndexTerms(key, resolver(key, siblings));
-            if (siblings.Length > ContendedSiblingCount && await call.BackOff(cancellationToken).ConfigureAwait(false))
-            {
-                var read = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining }).ConfigureAwait(false);
-                if (!read.IsSuccess || read.Siblings.IsEmpty) break;
-                value = ValueOf(read)!;
-                if (read.Siblings.Length == 1) break;
-                value = WithIndexTerms(key, value);
-                (siblings, context) = (read.Siblings, read.Context);
-            }
-
-            if (siblings.All(sibling => value.Equals(sibling.Value))) break;
-            written = await Put(key, value, context, OptionsWithReturnBody(value) with { Timeout = call.Remaining }).ConfigureAwait(false);
-        }
-
-        return value;
-
-        PutOptions OptionsWithReturnBody(Value? toWrite) =>
-            (optionsOf(toWrite) ?? PutOptions.None) with { ReturnBody = toWrite is not null };
-    }
-
-    // Formats a bucket as C# arguments, for the sample code in error messages.
-    private static string BucketArguments(string bucket) =>
-        TypedBucket.IsTyped(bucket) ? $"\"{TypedBucket.TypeOf(bucket)}\", \"{TypedBucket.BucketOf(bucket)}\"" : $"\"{bucket}\"";
-
-    private static Value? ValueOf(ReadAnswer read) => read.Siblings.IsEmpty ? null : read.Merged ?? Merging.Latest(read.Siblings);
-
-    private Task<(Value? Value, WriteAnswer? Written)> Replace(Key key, Value value, PutOptions? options, CancellationToken cancellationToken) =>
-        Replace(key, _ => value, _ => options ?? PutOptions.None, new Call(options?.Timeout ?? Timeout), cancellationToken);
-
-    // Reads the key and writes the changed value, or deletes it for null. Written is null if no write was needed.
-    private async Task<(Value? Value, WriteAnswer? Written)> Replace(
-        Key key, Func<Value?, Value?> change, Func<Value?, PutOptions> optionsOf, Call call, CancellationToken cancellationToken)
-    {
-        var read = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
-        while (true)
-        {
-            var found = ValueOf(read);
-            var value = change(found);
-            var isUnchanged = value is null ? read.Siblings.IsEmpty : ReferenceEquals(value, found) && read.Siblings.Length == 1;
-            if (isUnchanged) return (value, null);
-            // The value is unchanged, but is written anyway to replace the siblings that it was merged from.
-            if (value is not null && ReferenceEquals(value, found)) value = WithIndexTerms(key, value);
-            var written = await Store(key, value, read.Context, optionsOf(value), call, cancellationToken).ConfigureAwait(false);
-            if (written.IsSuccess) return (value, written);
-            // TooLarge may mean that concurrent writes have reached the sibling limit. A fresh context replaces them.
-            var before = read;
-            if (written.Outcome is not TooLarge || !await call.BackOff(cancellationToken).ConfigureAwait(false))
-                throw new DynamoException(key, written.Outcome);
-            read = await ReadOrThrow(key, GetOptions.None, call, cancellationToken).ConfigureAwait(false);
-            if (read.Siblings.Select(static s => s.Dot).SequenceEqual(before.Siblings.Select(static s => s.Dot)))
-                throw new DynamoException(key, written.Outcome);
-        }
-    }
-
-    private async Task<ReadAnswer> ReadOrThrow(
-        Key key, GetOptions options, Call call, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(key);
-        var outcome = await call.Read(
-            options, attemptOptions => Send("get", key, new AsyncRequest(new GetRequest(key, attemptOptions)), cancellationToken), cancellationToken).ConfigureAwait(false);
-        return outcome.IsSuccess ? new ReadAnswer(key, outcome, MergeSiblings(key, outcome)) : throw new DynamoException(key, outcome);
-    }
-
-    // A null value deletes the key.
-    private async Task<WriteAnswer> Store(
-        Key key, Value? value, ReadOnlyMemory<byte> context, PutOptions options, Call call, CancellationToken cancellationToken)
-    {
-        // If a retried write had taken effect after all, the result is two identical siblings, which merge cleanly.
-        return new WriteAnswer(key, await call.Write(
-            options,
-            attemptOptions => value is null
-                ? Send("delete", key, new AsyncRequest(new DeleteRequest(key, context, attemptOptions with { Ttl = null }, GetOptions.None)), cancellationToken)
-                : Send("put", key, new AsyncRequest(new PutRequest(key, context, value, attemptOptions)), cancellationToken),
-            static outcome => outcome is Unavailable { Kind: QuorumKind.W or QuorumKind.DW } or TimedOut { Kind: QuorumKind.W or QuorumKind.DW },
-            cancellationToken).ConfigureAwait(false));
-    }
-
-    private Value? MergeSiblings(Key key, Outcome outcome) =>
-        outcome is Found { Siblings.Length: > 1 } found && _resolvers.TryGetValue(key.Bucket, out var resolver) ? resolver(key, found.Siblings) : null;
 
     // Overloads that take a Key, which can also name a bucket type: Key.Of(type, bucket, key).
 
@@ -255,22 +156,15 @@ public sealed partial class DynamoClient
     public async Task Write<T>(Key key, T item, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(item);
-        await Replace(key, ToValue(key, item), options, cancellationToken).ConfigureAwait(false);
+        var rules = WriteRules.Of(options);
+        await Overwrite(key, ToValue(key, item), rules, CallFor(rules), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Reads, modifies and writes an object, merging concurrent updates instead of losing them.</summary>
     /// <inheritdoc cref="Update{T}(string,string,Func{T,T},PutOptions,CancellationToken)"/>
-    public async Task<T?> Update<T>(Key key, Func<T?, T?> change, PutOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        var stored = await Change(
-            key,
-            value => change(value is null ? default : _format.Read<T>(key, value)) is { } changed ? ToValue(key, changed) : null,
-            _ => options,
-            options?.Timeout ?? Timeout,
-            cancellationToken).ConfigureAwait(false);
-        return stored is null ? default : _format.Read<T>(key, stored);
-    }
+    public Task<T?> Update<T>(
+        Key key, Func<T?, T?> change, PutOptions? options = null, CancellationToken cancellationToken = default) =>
+        UpdateObject(key, change, WriteRules.Of(options), cancellationToken);
 
     /// <summary>Writes bytes to a key, replacing the versions that the causal context covers.</summary>
     /// <inheritdoc cref="Put(string,string,ReadOnlyMemory{byte},ReadOnlyMemory{byte},PutOptions)"/>

@@ -16,21 +16,19 @@ public static class Merging
     /// new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] }.Merge&lt;Cart&gt;("carts", (a, b) => a.Union(b))
     /// </code>
     /// </remarks>
-    /// <param name="options">The options, whose <see cref="DynamoClientOptions.Format"/> is captured.</param>
+    /// <param name="options">The options.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="merge">Merges two concurrent versions of an object.</param>
     public static DynamoClientOptions Merge<T>(this DynamoClientOptions options, string bucket, Func<T, T, T> merge)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(merge);
-        var format = options.Format;
-        return options.With(bucket, (key, siblings) => format.Write(
-            siblings.Select(sibling => format.Read<T>(key, sibling.Value!)!).Aggregate(merge)));
+        return options.With(bucket, new ObjectResolver<T>(merge, options.Format).Resolve);
     }
 
     /// <summary>Returns a copy of the options with a merge function for a bucket in a bucket type.</summary>
     /// <inheritdoc cref="Merge{T}(DynamoClientOptions,string,Func{T,T,T})"/>
-    /// <param name="options">The options, whose <see cref="DynamoClientOptions.Format"/> is captured.</param>
+    /// <param name="options">The options.</param>
     /// <param name="type">The bucket type.</param>
     /// <param name="bucket">The bucket.</param>
     /// <param name="merge">Merges two concurrent versions of an object.</param>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Dynamo.Core;
 
@@ -11,6 +12,7 @@ namespace Dynamo.Core;
 /// and ("a","bc") differ. It is computed once, on creation. Frequently used keys are cached (<see cref="RecentKeys"/>).
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.2.
 /// </remarks>
+[JsonConverter(typeof(KeyJsonConverter))]
 public sealed partial class Key : IEquatable<Key>, IComparable<Key>
 {
     /// <summary>The longest bucket, in UTF-8 bytes.</summary>
@@ -130,6 +132,12 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
 
     /// <summary>Creates an unvalidated key for use as a scan bound. It must never be stored.</summary>
     internal static Key Bound(string bucket, byte[] name) => new(bucket, TypedBucket.Utf8(bucket), name);
+
+    /// <summary>Returns a key in this bucket that identifies a rejected name in a result. It is never sent.</summary>
+    /// <remarks>Its name is empty or too long, so that it cannot be mistaken for a valid key.</remarks>
+    internal Key WithInvalidName(string? name) => new(
+        Bucket, _bucketUtf8, Encoding.UTF8.GetBytes(name ?? "") is { Length: > MaxNameBytes } utf8 ? utf8 : [],
+        default);
 
     /// <summary>Creates a key from a bucket (1..255 bytes) and name (1..4096) that the caller has validated.</summary>
     internal static Key OfChecked(InternedName bucket, ReadOnlySpan<byte> name) =>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Serialization;
 using Akka.Actor;
 using Dynamo.Core;
 
@@ -8,7 +9,8 @@ namespace Dynamo.Client;
 /// <summary>The response to a <see cref="DynamoCommand"/>.</summary>
 /// <param name="Command">The command: the same object within one process, a copy over Akka.Remote.</param>
 /// <param name="Outcome">The result: Found, NotFound, Stored or a failure.</param>
-public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSerializationVerificationNeeded
+[JsonConverter(typeof(JsonViewConverter))]
+public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSerializationVerificationNeeded, IJsonView
 {
     /// <summary>The command's <see cref="DynamoCommand.Tag"/>.</summary>
     public object? Tag => Command.Tag;
@@ -66,6 +68,20 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
         NotFound notFound => notFound.Context,
         Stored stored => stored.Context,
         _ => throw Failure(),
+    };
+
+    // Omits the tag, which may be any object, and does not run the merge function, which may throw.
+    object IJsonView.ToJsonView() => new
+    {
+        Command = Command.GetType().Name,
+        Command.Key,
+        IsSuccess,
+        MayTakeEffect,
+        Outcome = Outcome.GetType().Name,
+        Outcome.Message,
+        Siblings = Siblings.Select(static sibling => sibling.Value),
+        Count,
+        Context = Outcome is Found or NotFound or Stored ? Context.ToArray() : null,
     };
 
     // The generated method would read the properties that throw, and Akka logs messages with ToString.

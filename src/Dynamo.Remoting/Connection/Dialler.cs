@@ -112,8 +112,13 @@ internal sealed class Dialler(Func<Socket, string, CancellationToken, Task<Strea
         }
     }
 
-    private static DialException Closed(IPEndPoint local, IPEndPoint remote) =>
-        new("It closed the connection; the node is starting, runs an older version, or is not running")
+    // A node closes the connection without a response both while it starts and when the TLS settings do not match.
+    private DialException Closed(IPEndPoint local, IPEndPoint remote) =>
+        new(encrypt is null
+            ? "It closed the connection. If the node uses TLS, configure TLS on this side too; otherwise the node is "
+                + "starting, runs an older version, or is not running"
+            : "It closed the connection. Check that the node uses TLS and trusts this side's certificate, if it "
+                + "requires one; otherwise the node is starting, runs an older version, or is not running")
         {
             ServerResponded = true,
             ClosedEndpoints = (local, remote),

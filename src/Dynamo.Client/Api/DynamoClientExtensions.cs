@@ -1,0 +1,31 @@
+namespace Dynamo.Client;
+
+/// <summary>Overloads of the <see cref="IDynamoClient"/> methods that take a token but no options.</summary>
+public static class DynamoClientExtensions
+{
+    /// <inheritdoc cref="IDynamoClient.ReadAsync{T}"/>
+    public static Task<T?> ReadAsync<T>(
+        this IDynamoClient client, string bucket, string key, CancellationToken cancellationToken) =>
+        client.ReadAsync<T>(bucket, key, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.ReadEntryAsync{T}"/>
+    public static Task<DynamoEntry<T>> ReadEntryAsync<T>(
+        this IDynamoClient client, string bucket, string key, CancellationToken cancellationToken) =>
+        client.ReadEntryAsync<T>(bucket, key, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.WriteAsync{T}"/>
+    public static Task WriteAsync<T>(
+        this IDynamoClient client, string bucket, string key, T value, CancellationToken cancellationToken) =>
+        client.WriteAsync(bucket, key, value, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.UpdateAsync{T}"/>
+    public static Task<T?> UpdateAsync<T>(
+        this IDynamoClient client, string bucket, string key, Func<T?, T?> change,
+        CancellationToken cancellationToken) =>
+        client.UpdateAsync(bucket, key, change, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.DeleteAsync"/>
+    public static Task DeleteAsync(
+        this IDynamoClient client, string bucket, string key, CancellationToken cancellationToken) =>
+        client.DeleteAsync(bucket, key, null, cancellationToken);
+}

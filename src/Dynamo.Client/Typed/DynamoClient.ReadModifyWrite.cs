@@ -1,0 +1,179 @@
+using Akka.Event;
+using Dynamo.Core;
+
+namespace Dynamo.Client;
+
+/// <content>The read-modify-write cycle, on which all calls for objects and resolved values are built.</content>
+public sealed partial class DynamoClient
+{
+    // Concurrent writers merge too, so fewer rounds usually suffice. The next writer merges any remaining siblings.
+    private const int MaxMerges = 8;
+
+    // Above this many siblings, other writers are merging them too, so it pays to back off and read again.
+    private const int ContendedSiblingCount = 4;
+
+    private Call CallFor(WriteRules rules) => new(rules.Timeout ?? Timeout);
+
+    // Replaces or deletes the current versions without deserializing them, so that a malformed one can be replaced too.
+    // Returns null if there was nothing to delete.
+    private Task<WriteAnswer?> Overwrite(
+        Key key, Value? value, WriteRules rules, Call call, CancellationToken cancellationToken) =>
+        ReadThenWrite(key, _ => rules.Overwrite(value), rules, call, cancellationToken);
+
+    private async Task<T?> UpdateObject<T>(
+        Key key, Func<T?, T?> change, WriteRules rules, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        var stored = await Change(key, Changed, rules, cancellationToken).ConfigureAwait(false);
+        return stored is null ? default : _format.Read<T>(key, stored);
+
+        Value? Changed(Value? found)
+        {
+            if (change(found is null ? default : _format.Read<T>(key, found)) is not { } item) return null;
+            var value = ToValue(key, item);
+            var extended = found is null ? value : value.Inherit<T>(found, _format);
+            // A declared field in which the object no longer has a term must not be inherited.
+            return ReferenceEquals(extended, value) ? value : WithIndexTerms(key, extended, item);
+        }
+    }
+
+    // A new value that `change` returns must already contain its index terms.
+    private async Task<Value?> Change(
+        Key key, Func<Value?, Value?> change, WriteRules rules, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var (resolver, call) = (ResolverForUpdate(key.Bucket), CallFor(rules));
+        using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken)
+            .ConfigureAwait(false);
+        Value? value = null;
+        var written = await ReadThenWrite(key, Prepare, rules, call, cancellationToken).ConfigureAwait(false);
+        // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
+        for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
+        {
+            var (siblings, context) = (written.Siblings, written.Context);
+            value = WithIndexTerms(key, resolver(key, siblings));
+            if (siblings.Length > ContendedSiblingCount && await call.BackOff(cancellationToken).ConfigureAwait(false))
+            {
+                var read = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining })
+                    .ConfigureAwait(false);
+                if (!read.IsSuccess || read.Siblings.IsEmpty) break;
+                value = ValueOf(read)!;
+                if (read.Siblings.Length == 1) break;
+                value = WithIndexTerms(key, value);
+                (siblings, context) = (read.Siblings, read.Context);
+            }
+
+            if (siblings.All(sibling => value.Equals(sibling.Value))) break;
+            var write = rules.Update(value, siblings);
+            var options = write.Options with { Timeout = call.Remaining, Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
+            written = await Put(key, value, context, options).ConfigureAwait(false);
+        }
+
+        return value;
+
+        PendingWrite? Prepare(ReadAnswer read)
+        {
+            var found = ValueOf(WithMerged(read));
+            value = change(found);
+            if (value is null || !ReferenceEquals(value, found)) return rules.Update(value, read.Siblings);
+            if (read.Siblings.Length == 1) return null;
+            // The value is unchanged, but is written anyway to replace the siblings that it was merged from.
+            value = WithIndexTerms(key, value);
+            return rules.Update(value, read.Siblings);
+        }
+    }
+
+    // Fails on the first update, instead of on the first conflict in production.
+    private Resolver ResolverForUpdate(string bucket)
+    {
+        if (!_resolvers.TryGetValue(bucket, out var resolver))
+            throw new InvalidOperationException(
+                $"Update needs a merge function for {TypedBucket.Show(bucket)}. Add one to the client's options with "
+                + $".Merge<T>({BucketArguments(bucket)}, (a, b) => …), or store the objects as maps, which merge "
+                + "automatically.");
+        if (Merging.KeepsLatest(resolver) && _bucketsWarnedAbout.TryAdd(bucket, true))
+            _log.Warning(
+                "{0}",
+                $"Update in {TypedBucket.Show(bucket)} may lose changes: KeepLatest keeps only one of several "
+                + $"concurrent updates. Use .Merge<T>({BucketArguments(bucket)}, (a, b) => …) in the client's options "
+                + "instead, or store the objects as maps.");
+        return resolver;
+    }
+
+    // Reads the key and sends the write that `prepare` returns, if any. Returns null if no write was needed.
+    private async Task<WriteAnswer?> ReadThenWrite(
+        Key key, Func<ReadAnswer, PendingWrite?> prepare, WriteRules rules, Call call,
+        CancellationToken cancellationToken)
+    {
+        var read = await ReadSiblings(key, rules.ReadOptions, call, cancellationToken).ConfigureAwait(false);
+        while (true)
+        {
+            if (prepare(read) is not { } write) return null;
+            if (write.Value is null && rules.DeleteNeedsOwner && read.IsWithoutOwners)
+                throw new DynamoException(key, new Unavailable(QuorumKind.PR, 1, 0));
+            if (write.Value is null && read.Siblings.IsEmpty) return null;
+            var written = await Store(key, write, read.Context, call, cancellationToken).ConfigureAwait(false);
+            if (written.IsSuccess) return written;
+            // TooLarge may mean that concurrent writes have reached the sibling limit. A fresh context replaces them.
+            var before = read;
+            if (written.Outcome is not TooLarge || !await call.BackOff(cancellationToken).ConfigureAwait(false))
+                throw new DynamoException(key, written.Outcome);
+            read = await ReadSiblings(key, rules.ReadOptions, call, cancellationToken).ConfigureAwait(false);
+            if (read.Siblings.Select(static s => s.Dot).SequenceEqual(before.Siblings.Select(static s => s.Dot)))
+                throw new DynamoException(key, written.Outcome);
+        }
+    }
+
+    // Reads a key and merges its siblings.
+    private async Task<ReadAnswer> ReadOrThrow(
+        Key key, GetOptions options, Call call, CancellationToken cancellationToken) =>
+        WithMerged(await ReadSiblings(key, options, call, cancellationToken).ConfigureAwait(false));
+
+    // Reads a key without running any of the application's code.
+    private async Task<ReadAnswer> ReadSiblings(
+        Key key, GetOptions options, Call call, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var outcome = await call.Read(options, Attempt, cancellationToken).ConfigureAwait(false);
+        return outcome.IsSuccess ? new ReadAnswer(key, outcome) : throw new DynamoException(key, outcome);
+
+        Task<Outcome> Attempt(GetOptions attempt) =>
+            Send("get", key, new AsyncRequest(new GetRequest(key, attempt)), cancellationToken);
+    }
+
+    private async Task<WriteAnswer> Store(
+        Key key, PendingWrite write, ReadOnlyMemory<byte> context, Call call, CancellationToken cancellationToken)
+    {
+        // If a retried write had taken effect after all, the result is two identical siblings, which merge cleanly.
+        var outcome = await call.Write(write.Options, Attempt, MissedQuorum, cancellationToken).ConfigureAwait(false);
+        return new WriteAnswer(key, outcome);
+
+        Task<Outcome> Attempt(PutOptions attempt)
+        {
+            attempt = attempt with { Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
+            ClientRequest request = write.Value is null
+                ? new DeleteRequest(key, context, attempt, GetOptions.None)
+                : new PutRequest(key, context, write.Value, attempt);
+            return Send(write.Value is null ? "delete" : "put", key, new AsyncRequest(request), cancellationToken);
+        }
+
+        static bool MissedQuorum(Outcome result) => result
+            is Unavailable { Kind: QuorumKind.W or QuorumKind.DW } or TimedOut { Kind: QuorumKind.W or QuorumKind.DW };
+    }
+
+    private ReadAnswer WithMerged(ReadAnswer read) =>
+        MergeSiblings(read.Key, read.Outcome) is { } merged ? new ReadAnswer(read.Key, read.Outcome, merged) : read;
+
+    private Value? MergeSiblings(Key key, Outcome outcome) =>
+        outcome is Found { Siblings.Length: > 1 } found && _resolvers.TryGetValue(key.Bucket, out var resolver)
+            ? resolver(key, found.Siblings)
+            : null;
+
+    private static Value? ValueOf(ReadAnswer read) =>
+        read.Siblings.IsEmpty ? null : read.Merged ?? Merging.Latest(read.Siblings);
+
+    // Formats a bucket as C# arguments, for the sample code in error messages.
+    private static string BucketArguments(string bucket) => TypedBucket.IsTyped(bucket)
+        ? $"\"{TypedBucket.TypeOf(bucket)}\", \"{TypedBucket.BucketOf(bucket)}\""
+        : $"\"{bucket}\"";
+}
