@@ -1,6 +1,6 @@
 using Dynamo.Chaos.Consistent;
 
-namespace Dynamo.Tools.Tests.Chaos;
+namespace Dynamo.Chaos.Tests;
 
 public class CounterResultTests
 {
