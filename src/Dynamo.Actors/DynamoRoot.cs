@@ -28,6 +28,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         if (actors.Task.IsCompleted) return;
         try
         {
+            wiring.Watches.Open();
             actors.SetResult(StartActors(wiring, ready));
         }
         finally
@@ -71,8 +72,13 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         _keys.Check();
     }
 
-    protected override void PostStop() => _wiring.Log(
-        EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.", ("in_order", true));
+    // The children have stopped by now, so no replica can change a row any more.
+    protected override void PostStop()
+    {
+        _wiring.Watches.Seal();
+        _wiring.Log(
+            EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.", ("in_order", true));
+    }
 
     private static NodeActors StartActors(NodeWiring wiring, TaskCompletionSource ready) => new(
         Peers: Start(PeerActor.Name, () => new PeerActor(wiring), servesRequests: true),
@@ -86,6 +92,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         Reaper: Start("reaper", () => new MachineActor(wiring, wiring.Machines.CreateReaper(), false)),
         ClusterJoin: Start("cluster-join", () => new ClusterJoinActor(wiring)),
         RemoteCluster: Start("remote-cluster", () => new RemoteClusterActor(wiring), servesRequests: true),
+        Watch: Start("watch", () => new WatchActor(wiring), servesRequests: true),
         Ring: Start("ring", () => new RingActor(wiring, ready)));
 
     private static IActorRef Start<T>(string name, Expression<Func<T>> create, bool servesRequests = false)

@@ -116,8 +116,10 @@ public sealed partial class DynamoSystem
     /// <summary>Executes a get, put or delete. Failures are returned as outcomes.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {
-        if (_wiring.Requests.Enter() is { } rejection) return Task.FromResult<Outcome>(rejection);
-        var receiver = new TaskReceiver(_release);
+        // A watch has its own limit, because it waits for seconds without using the node.
+        var isWatch = request is WatchRequest;
+        if (!isWatch && _wiring.Requests.Enter() is { } rejection) return Task.FromResult<Outcome>(rejection);
+        var receiver = new TaskReceiver(isWatch ? _untrack : _release);
         Begin(request, receiver);
         return receiver.Task;
     }
@@ -267,7 +269,8 @@ public sealed partial class DynamoSystem
     private void Begin(ClientRequest request, IOutcomeReceiver receiver)
     {
         _pending.TryAdd(receiver, 0);
-        _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
+        if (request is WatchRequest watch) _wiring.Watches.Submit(watch, receiver);
+        else _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
         if (ActorSystem.WhenTerminated.IsCompleted) FailPending();
     }
 

@@ -91,6 +91,17 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     public Task<Outcome> Increment(Key key, long delta = 1, PutOptions? options = null) =>
         _port.Execute(new IncrementRequest(key, delta, options ?? PutOptions.None));
 
+    /// <summary>Streams the keys that change in a bucket whose <see cref="BucketProperties.Watch"/> is true.</summary>
+    /// <remarks>The stream ends only when it is cancelled. It waits while this node is down.</remarks>
+    /// <param name="bucket">The bucket. For a typed bucket, use <see cref="TypedBucket.Name"/>.</param>
+    /// <param name="prefix">The prefix of the keys to report, or null for all keys.</param>
+    /// <param name="cursor">The <see cref="WatchEvent.Cursor"/> to resume from, or null to start now.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <exception cref="DynamoException">The bucket cannot be watched, or the cursor is invalid.</exception>
+    public IAsyncEnumerable<WatchEvent> WatchAsync(
+        string bucket, string? prefix = null, string? cursor = null, CancellationToken cancellationToken = default) =>
+        WatchStream.ReadAsync(Execute, bucket, prefix, cursor, cancellationToken);
+
     /// <summary>Returns whether this node's failure detector considers another node reachable.</summary>
     public bool CanReach(NodeId other) => _port.Node?.View?.IsReachable(other) ?? false;
 

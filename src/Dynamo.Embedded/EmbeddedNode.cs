@@ -115,6 +115,8 @@ internal sealed class EmbeddedNode : IDisposable
     /// <remarks>Unless the request is rejected at once, the callback runs on the node's thread.</remarks>
     public bool Request(ClientRequest request, Action<Outcome> respond)
     {
+        // A watch has its own limit, because it waits for seconds without using the node.
+        if (request is WatchRequest) return Post(now => _clients[_node.Request(request, now, _effects)] = respond);
         if (Interlocked.Increment(ref _inFlight) > _concurrencyLimit)
         {
             Interlocked.Decrement(ref _inFlight);

@@ -96,6 +96,12 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
                 continue;
             }
 
+            if (request is WatchRequest watch)
+            {
+                _wiring.Watches.Submit(watch, new GatewayReceiver(Self, Sender, correlation, limiter: null));
+                continue;
+            }
+
             var limiter = request is ListRequest ? null : _wiring.Requests;
             if (limiter?.Enter() is { } rejection)
             {

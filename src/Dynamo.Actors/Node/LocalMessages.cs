@@ -92,7 +92,7 @@ internal sealed class PageReceiver(Action<Outcome> onPage) : IOutcomeReceiver
 }
 
 /// <summary>Returns an outcome to a remote client through the gateway, and releases its admission slot.</summary>
-/// <remarks><c>limiter</c> is null for a listing, which holds no slot.</remarks>
+/// <remarks><c>limiter</c> is null for a listing or a watch, which hold no slot.</remarks>
 internal sealed class GatewayReceiver(IActorRef gateway, IActorRef client, ulong correlation, RequestLimiter? limiter)
     : IOutcomeReceiver
 {

@@ -28,6 +28,7 @@ internal sealed class NodeWiring : IMailboxes
             View = () => State.View,
             BackgroundShare = () => State.BackgroundShare,
         };
+        Watches = new WatchHost(this);
     }
 
     public DynamoActorOptions Options { get; }
@@ -53,6 +54,9 @@ internal sealed class NodeWiring : IMailboxes
 
     /// <summary>Admission control for client requests.</summary>
     public RequestLimiter Requests { get; }
+
+    /// <summary>The watch service, and the replicas' reports that it has yet to handle.</summary>
+    public WatchHost Watches { get; }
 
     /// <summary>The factory and message router for the node's state machines.</summary>
     public NodeMachines Machines { get; }
@@ -102,8 +106,11 @@ internal sealed class NodeWiring : IMailboxes
     void IMailboxes.SendToReplica(PartitionId partition, NodeId from, Message message) =>
         Replicas.Tell(new ReplicaInput(partition, from, message), Actors.ReplicaRouter);
 
-    void IMailboxes.Send(MachineKind machine, NodeId from, Message message) =>
-        ActorOf(machine).Tell(new FromNode(from, message));
+    void IMailboxes.Send(MachineKind machine, NodeId from, Message message)
+    {
+        if (message is RowsChanged changed) Watches.Report(changed);
+        else ActorOf(machine).Tell(new FromNode(from, message));
+    }
 
     void IMailboxes.Send(MachineKind machine, ClusterView view) => ActorOf(machine).Tell(view);
 
@@ -119,6 +126,7 @@ internal sealed class NodeWiring : IMailboxes
         MachineKind.Sync => Actors.Sync,
         MachineKind.Rehoming => Actors.Rehoming,
         MachineKind.Reaper => Actors.Reaper,
+        MachineKind.Watch => Actors.Watch,
         _ => Actors.Lister,
     };
 
@@ -145,4 +153,5 @@ internal sealed class NodeWiring : IMailboxes
 /// <summary>The actors of a node that other actors send messages to.</summary>
 internal sealed record NodeActors(
     IActorRef Peers, IActorRef ReplicaRouter, IActorRef Lister, IActorRef Coordinator, IActorRef Handoff, IActorRef Sync,
-    IActorRef Rehoming, IActorRef Reaper, IActorRef ClusterJoin, IActorRef RemoteCluster, IActorRef Ring);
+    IActorRef Rehoming, IActorRef Reaper, IActorRef ClusterJoin, IActorRef RemoteCluster, IActorRef Watch,
+    IActorRef Ring);

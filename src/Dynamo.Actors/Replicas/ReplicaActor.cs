@@ -28,6 +28,7 @@ internal sealed class ReplicaActor : MachineActor
     // write; after a supervisor restart the next write removes it. The store rejects it if a write fails before it.
     protected override void PostStop()
     {
+        if (_replica.TakeUnreportedChanges() is { } changed) Wiring.Watches.Report(changed);
         var failuresSoFar = Wiring.Store.FailedTransactions;
         if (_replica.Seal() is { } seal) Wiring.Store.Enqueue([seal], static _ => { }, failuresSoFar);
         base.PostStop();

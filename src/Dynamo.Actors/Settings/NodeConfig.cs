@@ -310,6 +310,8 @@ public sealed record NodeConfig
             BackgroundTarget = reader.Duration("dynamo.background.queue-target", millisecond, TimeSpan.FromMinutes(1)),
             MaxValueBytes = (int)reader.Size("dynamo.requests.max-value-bytes", 1, 16 << 20),
             ListPageKeys = (int)reader.Number("dynamo.requests.list-page-keys", 1, 100_000),
+            WatchLogBytes = reader.Size("dynamo.watch.log-size", 1 << 10, 1 << 30),
+            MaxWatchers = (int)reader.Number("dynamo.watch.max-watchers", 1, 1_000_000),
             SiblingsWarn = (int)reader.Number("dynamo.siblings.warn", 1, 4096),
             SiblingsMax = (int)reader.Number("dynamo.siblings.max", 1, 4096),
             MaxRecordBytes = reader.Size("dynamo.siblings.max-record-bytes", 1, 1 << 30),

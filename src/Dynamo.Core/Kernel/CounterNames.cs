@@ -104,6 +104,11 @@ public static class CounterNames
     /// <summary>Keys whose secondary index entries did not match their records and were repaired.</summary>
     public const string IndexMended = "index_mended_total";
 
+    internal const string WatchChanges = "watch_changes_total";
+    internal const string WatchEvents = "watch_events_total";
+    internal const string WatchResets = "watch_resets_total";
+    internal const string WatchRejected = "watch_rejected_total";
+
     /// <summary>Returns the help text of a counter, for /metrics.</summary>
     public static string Describe(string name) => name switch
     {
@@ -139,6 +144,10 @@ public static class CounterNames
         ManySiblings => "Writes that left a key with more siblings than dynamo.siblings.warn.",
         RecordsMended => "Corrupt records that were replaced with an intact copy.",
         IndexMended => "Keys whose secondary index entries did not match their records and were repaired.",
+        WatchChanges => "Changed keys appended to this node's change logs.",
+        WatchEvents => "Changed keys sent to watchers.",
+        WatchResets => "Resets sent to watchers because changes may have been lost.",
+        WatchRejected => "Watch requests rejected because the limit on watchers was reached.",
         _ => "A counter of this node.",
     };
 }

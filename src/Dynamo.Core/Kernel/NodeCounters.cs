@@ -35,6 +35,7 @@ public sealed class NodeCounters
         CounterNames.Redirects, CounterNames.TimedOut, CounterNames.Unavailable, CounterNames.ExchangesFailed,
         CounterNames.KeysRepaired, CounterNames.Fenced, CounterNames.Suspicions, CounterNames.ManySiblings,
         CounterNames.RecordsMended, CounterNames.IndexMended,
+        CounterNames.WatchChanges, CounterNames.WatchEvents, CounterNames.WatchResets, CounterNames.WatchRejected,
     ];
 
     /// <summary>Returns the current value of every counter.</summary>
@@ -46,6 +47,9 @@ public sealed class NodeCounters
 
     /// <summary>The number of partition transfers that a ring change still needs.</summary>
     public int TransfersLeft { get; private set; }
+
+    /// <summary>The number of waiting watch requests, and the size of the change logs in bytes.</summary>
+    internal (int Watchers, long LogBytes) Watches { get; private set; }
 
     /// <summary>Each member's last measured clock offset; positive if it is ahead of this node.</summary>
     public ImmutableSortedDictionary<NodeId, TimeSpan> ClocksAhead { get; private set; } =
@@ -81,6 +85,13 @@ public sealed class NodeCounters
                 break;
             case Observation.ClockCompared clock:
                 ClocksAhead = ClocksAhead.SetItem(clock.Node, clock.Ahead);
+                break;
+            case Observation.WatchActivity watch:
+                Add(CounterNames.WatchChanges, watch.Changes);
+                Add(CounterNames.WatchEvents, watch.Events);
+                Add(CounterNames.WatchResets, watch.Resets);
+                Add(CounterNames.WatchRejected, watch.Rejected);
+                Watches = (watch.Watchers, watch.LogBytes);
                 break;
             case Observation.Reaped reaped:
                 Add(CounterNames.Reaped, reaped.Keys);

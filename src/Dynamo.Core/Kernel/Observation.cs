@@ -117,6 +117,10 @@ public abstract record Observation
         public bool IsNews { get; init; }
     }
 
+    /// <summary>The activity of watches since the last report, and the current number of polls and log bytes.</summary>
+    internal sealed record WatchActivity(
+        long Changes, long Events, long Resets, long Rejected, int Watchers, long LogBytes) : Observation;
+
     /// <summary>A store read or write failed.</summary>
     public sealed record StoreFailed(string Reason) : Observation;
 }

@@ -36,4 +36,7 @@ public enum MessageRoom
 
     /// <summary>The clock skew monitor.</summary>
     Clocks,
+
+    /// <summary>The change logs, and the watches that read them.</summary>
+    Watch,
 }

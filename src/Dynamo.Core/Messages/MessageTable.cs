@@ -40,6 +40,11 @@ internal static class MessageTable
         OutlineGetReply m => new(Tag.OutlineGetReply, 4, ReaderOf(m.Id), PurposeOf(m.Id) | CrossesLinks),
         IndexDoubt => new(Tag.IndexDoubt, 4, To.Lister),
 
+        // Watches.
+        RowsChanged => new(NodeLocal, 0, To.Watch),
+        ChangesGet => new(Tag.ChangesGet, 6, To.Watch, Request),
+        ChangesGetReply => new(Tag.ChangesGetReply, 6, To.Watch, Request),
+
         // Cross-cluster replication.
         ForwardMerge => new(Tag.ForwardMerge, 5, To.Coordinator, Fenced | CrossesLinks),
         LinkKeys => new(Tag.LinkKeys, 5, To.Sync, CrossesLinks),

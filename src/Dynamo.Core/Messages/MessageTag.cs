@@ -56,6 +56,8 @@ internal enum MessageTag : byte
     ForwardMerge = 55,
     DurabilityQuery = 120,
     DurabilityReply = 121,
+    ChangesGet = 130,
+    ChangesGetReply = 131,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -70,6 +72,7 @@ internal enum RequestTag : byte
     ReadListing = 7,
     FindRequest = 8,
     ConsistentWriteRequest = 20,
+    WatchRequest = 30,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -89,4 +92,5 @@ internal enum OutcomeTag : byte
     OwnerRead = 12,
     Matches = 13,
     ConditionFailed = 20,
+    WatchPage = 30,
 }

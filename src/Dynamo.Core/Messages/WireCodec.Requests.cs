@@ -60,6 +60,9 @@ public static partial class WireCodec
                 to.Count(r.ShowUpTo);
                 Options(to, r.Options);
                 break;
+            case WatchRequest r:
+                WriteWatch(to, r);
+                break;
             case ReadListing r:
                 to.Byte((byte)RequestTag.ReadListing);
                 to.Fixed64(r.Listing);
@@ -98,6 +101,7 @@ public static partial class WireCodec
             RequestTag.DeleteRequest => new DeleteRequest(
                 Key(ref from), Context(ref from), PutOptions(ref from), GetOptions(ref from)),
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),
+            RequestTag.WatchRequest => ReadWatchRequest(ref from),
             RequestTag.IncrementRequest => Increment(ref from),
             RequestTag.OwnerReadRequest => new OwnerReadRequest(
                 Key(ref from), from.Number(), from.Count(int.MaxValue), GetOptions(ref from)),
@@ -204,6 +208,9 @@ public static partial class WireCodec
                 to.Byte((byte)OutcomeTag.ConditionFailed);
                 to.Bool(o.KeyExists);
                 break;
+            case WatchPage o:
+                WriteWatch(to, o);
+                break;
             case Listing o:
                 to.Byte((byte)OutcomeTag.Listing);
                 OptionalBucket(to, o.Bucket);
@@ -256,6 +263,8 @@ public static partial class WireCodec
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => ReadStored(ref from),
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
+            OutcomeTag.Stored => new Stored(Context(ref from), RecordCodec.ReadSiblings(ref from)),
+            OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(

@@ -132,6 +132,12 @@ public static partial class WireCodec
             case AbroadAsk or AbroadIs or LinkKeys or ForwardMerge:
                 WriteLink(to, message);
                 break;
+            case ChangesGet m:
+                WriteWatch(to, m);
+                break;
+            case ChangesGetReply m:
+                WriteWatch(to, m);
+                break;
             case ForwardIncrement m:
                 Id(to, m.Id);
                 to.Fixed64(m.Ticket);
@@ -258,6 +264,8 @@ public static partial class WireCodec
             MessageTag.AbroadAsk or MessageTag.AbroadIs or MessageTag.LinkKeys or MessageTag.ForwardMerge => ReadLink((MessageTag)tag, ref from),
             MessageTag.ForwardIncrement => new ForwardIncrement(
                 Id(ref from), from.Fixed64(), ReadIncrement(ref from), Span(ref from)),
+            MessageTag.ChangesGet => ReadChangesGet(ref from),
+            MessageTag.ChangesGetReply => ReadChangesGetReply(ref from),
             MessageTag.IncrementTicket => new IncrementTicket(Id(ref from), from.Fixed64()),
             MessageTag.VersionAsk => ReadVersionAsk(ref from),
             MessageTag.VersionReply => ReadVersionReply(ref from),

@@ -24,6 +24,9 @@ public sealed partial class DynamoNode
     private readonly SortedSet<(Instant At, int MailboxNumber)> _deadlines = [];
     private readonly Dictionary<WriteId, (Mailbox Issuer, WriteId Id)> _writes = [];
     private readonly Effects _stepEffects = new();
+    private readonly ulong _watchSeed;
+    private readonly bool _hasWatchState;
+    private Mailbox? _watch;
     private ulong _nextWrite;
     private bool _hasChangedStore;
 
@@ -53,6 +56,7 @@ public sealed partial class DynamoNode
         _rehoming = Add(_machines.CreateHintRehoming());
         _reaper = Add(_machines.CreateReaper());
         _lister = Add(_machines.CreatePageReader());
+        (_watchSeed, _hasWatchState) = (VersionsHash.Mix(entropy), WatchService.HasState(store));
     }
 
     /// <summary>This node's name.</summary>
@@ -114,6 +118,8 @@ public sealed partial class DynamoNode
     public void Start(Instant now, Effects effects)
     {
         Step(_ring, static (ring, at, e) => ring.Start(at, e), now, effects);
+        // The saved change logs must be invalidated before any replica writes.
+        if (_hasWatchState) Invoke(WatchMailbox(), static (_, _, _) => { }, now, effects);
         foreach (var owner in _machines.HintOwners(effects)) HintMailboxOf(owner);
         foreach (var partition in _machines.PartitionsHeld(effects)) ReplicaOf(partition);
         OnTime(now, effects);
@@ -124,7 +130,10 @@ public sealed partial class DynamoNode
     public RequestId Request(ClientRequest request, Instant now, Effects effects, Arrival? arrival = null)
     {
         RequestId id = default;
-        Invoke(_coordinator, (_, at, e) => id = _requestCoordinator.Request(request, at, e, arrival), now, effects);
+        if (request is WatchRequest watch)
+            Invoke(WatchMailbox(), (service, at, e) => id = ((WatchService)service).Request(watch, at, e), now, effects);
+        else
+            Invoke(_coordinator, (_, at, e) => id = _requestCoordinator.Request(request, at, e, arrival), now, effects);
         return id;
     }
 
@@ -236,6 +245,7 @@ public sealed partial class DynamoNode
         Step(_coordinator, (_, at, e) => _requestCoordinator.Stop(at, e), now, effects);
         List<StoreChange> seals =
             [.. _replicas.Values.Select(static replica => ((Replica)replica.Machine).Seal()).OfType<StoreChange>()];
+        if (StopWatches(now, effects) is { } logs) seals.Add(logs);
         if (seals.Count > 0) effects.Write(new WriteId(++_nextWrite), seals);
     }
 
@@ -244,6 +254,20 @@ public sealed partial class DynamoNode
 
     /// <summary>Throws if an invariant of the coordinator is violated.</summary>
     public void CheckInvariants() => _requestCoordinator.CheckInvariants();
+
+    // Returns the change that saves the change logs, including the reports that are queued or still owed.
+    private StoreChange? StopWatches(Instant now, Effects effects)
+    {
+        if (_watch is not { Machine: WatchService service } mailbox) return null;
+        var discarded = new Effects();
+        foreach (var queued in _queued.FindAll(input => input.Mailbox == mailbox)) queued.Input(service, now, discarded);
+        foreach (var reply in discarded.List.OfType<Effect.Reply>()) effects.Add(reply);
+        service.Stop(effects);
+        return service.Seal(
+            _replicas.Values.Select(static replica => ((Replica)replica.Machine).TakeUnreportedChanges()).OfType<RowsChanged>());
+    }
+
+    private Mailbox WatchMailbox() => _watch ??= StartMachine(_machines.CreateWatchService(_watchSeed));
 
     private void Receive(NodeId from, Message message, Instant now, Effects effects)
     {
@@ -263,7 +287,7 @@ public sealed partial class DynamoNode
 
     private void Enqueue(Mailbox mailbox, Input input) => _queued.Add(new MailboxInput(mailbox, input));
 
-    // Starts a lazily created state machine: a replica on its first message, a hint sender on its first hint.
+    // Starts a lazily created state machine: a hint sender on its first hint, any other on its first message.
     private Mailbox StartMachine(INodeMachine machine)
     {
         var mailbox = Add(machine);
@@ -404,6 +428,7 @@ public sealed partial class DynamoNode
 
         public void Send(MachineKind machine, ClusterView view)
         {
+            if (machine == MachineKind.Watch && node._watch is null) return;
             IEnumerable<Mailbox> mailboxes =
                 machine == MachineKind.HintMailbox ? node._hintMailboxes.Values : [MailboxOf(machine)];
             foreach (var mailbox in mailboxes)
@@ -422,6 +447,7 @@ public sealed partial class DynamoNode
             MachineKind.Sync => node._sync,
             MachineKind.Rehoming => node._rehoming,
             MachineKind.Reaper => node._reaper,
+            MachineKind.Watch => node.WatchMailbox(),
             _ => node._lister,
         };
     }

@@ -44,6 +44,9 @@ internal sealed class NodeMachines(
 
     public PageReader CreatePageReader() => new(self, store, settings);
 
+    /// <summary>Creates the watch service. It takes its own seed, so that it does not affect the other seeds.</summary>
+    public WatchService CreateWatchService(ulong seed) => new(store, settings, seed);
+
     public FenceGate CreateFenceGate() => new(self, settings, entropy());
 
     /// <summary>Returns the partitions with rows, whose replicas start eagerly to be ready for the first put.</summary>
@@ -87,6 +90,7 @@ internal sealed class NodeMachines(
         foreach (var machine in (ReadOnlySpan<MachineKind>)
             [MachineKind.Coordinator, MachineKind.HintMailbox, MachineKind.Sync, MachineKind.Reaper, MachineKind.Rehoming, MachineKind.Gate])
             to.Send(machine, view);
+        to.Send(MachineKind.Watch, view);
     }
 
     /// <summary>Forwards an observation to the state machines that react to it.</summary>
@@ -103,6 +107,7 @@ internal sealed class NodeMachines(
         MessageRoom.Sync => MachineKind.Sync,
         MessageRoom.Reaper => MachineKind.Reaper,
         MessageRoom.Lister => MachineKind.Lister,
+        MessageRoom.Watch => MachineKind.Watch,
         MessageRoom.Gate or MessageRoom.FailureDetector => MachineKind.Gate,
         _ => MachineKind.Ring,
     };
@@ -144,6 +149,9 @@ internal enum MachineKind
 
     /// <summary><see cref="Core.Reaper"/>.</summary>
     Reaper,
+
+    /// <summary><see cref="WatchService"/>.</summary>
+    Watch,
 
     /// <summary><see cref="PageReader"/>.</summary>
     Lister,

@@ -121,6 +121,13 @@ public sealed record NodeSettings
     /// </remarks>
     public TimeSpan MaxClockSkew { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>The total size of the change logs of watched buckets, 1 KiB..1 GiB; 16 MiB by default.</summary>
+    /// <remarks>An entry counts as its key plus 48 bytes.</remarks>
+    public long WatchLogBytes { get; init; } = 16 << 20;
+
+    /// <summary>The maximum number of watchers that a node serves at once, 1..1,000,000; 10,000 by default.</summary>
+    public int MaxWatchers { get; init; } = 10_000;
+
     /// <summary>The highest supported protocol level; 0 emulates a node of the first release.</summary>
     public int FormatLevel { get; init; } = Core.FormatLevel.Newest;
 

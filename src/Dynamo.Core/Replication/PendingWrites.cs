@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>A replica's store writes that are not durable yet, and the responses that wait for them.</summary>
-internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration generation)
+internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration generation, ChangeReporter reporter)
 {
     private readonly List<PartitionedKey> _keysToReplicate = [];
 
@@ -24,6 +24,9 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
 
     /// <summary>Notes a changed key, which the next <see cref="Enqueue"/> reports to cross-cluster replication.</summary>
     public void ReplicateToRemoteCluster(Key key) => _keysToReplicate.Add(new PartitionedKey(node.Partition, key));
+
+    /// <summary>Notes a key that the next write changes, to report it to watchers when that write completes.</summary>
+    public void ReportToWatchers(Key key) => reporter.Note(key, new WriteId(_lastId + 1));
 
     /// <summary>Writes the changes, and the pending write's lease if it has one, in one transaction.</summary>
     /// <remarks>An empty transaction is a write barrier: it completes when all earlier writes are durable.</remarks>

@@ -12,6 +12,7 @@ public sealed class Replica : INodeMachine
     private readonly ReplicaContext _node;
     private readonly ReplicaGeneration _generation;
     private readonly PendingWrites _writes;
+    private readonly ChangeReporter _reporter;
     private readonly ReplicaRows _rows;
     private readonly ReplicaReader _reader;
     private readonly VersionWriter _writer;
@@ -25,7 +26,8 @@ public sealed class Replica : INodeMachine
         var random = new Prng(entropy);
         _node = new ReplicaContext(self, partition, store, settings);
         _generation = new ReplicaGeneration(_node, random);
-        _writes = new PendingWrites(_node, _generation);
+        _reporter = new ChangeReporter(self, () => LatestView());
+        _writes = new PendingWrites(_node, _generation, _reporter);
         _rows = new ReplicaRows(_node, _generation, _writes, random.Next());
         _reader = new ReplicaReader(_node, _rows, _writes);
         _writer = new VersionWriter(_node, _generation, _rows, _writes);
@@ -87,6 +89,7 @@ public sealed class Replica : INodeMachine
     {
         if (!result.Ok) _rows.OnWriteFailed(result.Error!, effects);
         if (!_writes.TryComplete(id, result, effects)) _dropper.OnWritten(id, result);
+        _reporter.OnWritten(id, effects);
     }
 
     /// <summary>Runs the background work that is due.</summary>
@@ -107,6 +110,9 @@ public sealed class Replica : INodeMachine
     /// <remarks>Call this after all other writes have been enqueued.</remarks>
     public StoreChange? Seal() =>
         _generation.SealedLease is { } lease ? new StoreChange.PutLease(_node.Partition, lease) : null;
+
+    /// <inheritdoc cref="ChangeReporter.TakeAll"/>
+    internal RowsChanged? TakeUnreportedChanges() => _reporter.TakeAll();
 
     void INodeMachine.Start(Instant now, Effects effects) => Start(effects);
 

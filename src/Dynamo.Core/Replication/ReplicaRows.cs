@@ -67,6 +67,7 @@ internal sealed class ReplicaRows
         changes.Add(Put(key, owner, write.Row));
         RaiseOtherFloors(key, owner, write.Dot, changes);
         if (owner.IsNone) OnOwnRowChanged(key, write.Previous, write.Record, now);
+        if (owner.IsNone) _writes.ReportToWatchers(key);
     }
 
     /// <summary>Stores the result of merging a record into the row <paramref name="held"/>, which may be null.</summary>
@@ -85,6 +86,7 @@ internal sealed class ReplicaRows
             : held with { Record = merged };
         changes.Add(Put(key, owner, hasDelegatedDot ? row.WithFloor(delegated) : row));
         if (owner.IsNone) OnOwnRowChanged(key, held?.Record ?? Record.Empty, merged, now);
+        if (owner.IsNone) _writes.ReportToWatchers(key);
         TrackHighestCounters(merged.Clock);
     }
 
@@ -93,6 +95,7 @@ internal sealed class ReplicaRows
     {
         if (isChanged) changes.Add(Put(key, default, after));
         OnOwnRowChanged(key, before, after.Record, now);
+        if (before.NextExpiry != after.Record.NextExpiry) _writes.ReportToWatchers(key);
     }
 
     /// <summary>Removes an own row whose tombstone has been reaped.</summary>
