@@ -263,7 +263,6 @@ public static partial class WireCodec
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => ReadStored(ref from),
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
-            OutcomeTag.Stored => new Stored(Context(ref from), RecordCodec.ReadSiblings(ref from)),
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),

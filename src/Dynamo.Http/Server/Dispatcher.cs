@@ -13,6 +13,7 @@ internal sealed class Dispatcher : IAsyncDisposable
     private readonly Routes _routes;
     private readonly MinuteWindow _window;
     private readonly Secrets _secrets;
+    private readonly CancellationTokenSource _stopping = new();
     private volatile string? _shutdownMessage;
     private int _inFlight;
 
@@ -76,11 +77,17 @@ internal sealed class Dispatcher : IAsyncDisposable
     public async Task Drain(CancellationToken limit)
     {
         _shutdownMessage = $"{_node.Self} is stopping; other nodes take requests.";
+        await _stopping.CancelAsync().ConfigureAwait(false);
         while (Volatile.Read(ref _inFlight) > 0 && !limit.IsCancellationRequested)
             await Task.Delay(DrainPollInterval, CancellationToken.None).ConfigureAwait(false);
     }
 
-    public ValueTask DisposeAsync() => _window.DisposeAsync();
+    // The token source has no timer, and stays usable for requests that arrive until the server has stopped.
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _window.DisposeAsync().ConfigureAwait(false);
+    }
 
     private async Task RunLimited(HttpContext http, RequestTarget target, Grant grant)
     {
@@ -116,8 +123,28 @@ internal sealed class Dispatcher : IAsyncDisposable
         // Shed load before reading the body.
         if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Message);
         var ctx = new HttpRequestContext(http, _node, _options, target);
-        return PathParameters.NeedsPlusSetting(ctx, route) ? RunAfterPlusSetting(ctx, route) : DecodeAndRun(ctx, route);
+        return route.IsEndless ? RunEndless(ctx, route, needed) : RunRoute(ctx, route);
     }
+
+    // Gives up its slot in the concurrency limit, which a few streams would otherwise exhaust.
+    private async Task RunEndless(HttpRequestContext ctx, Route route, Right needed)
+    {
+        ctx.Stopping = _stopping.Token;
+        ctx.IsStillAuthorized = () =>
+            TokenAuthentication.Authenticate(ctx.Request, _secrets) is { } grant && grant.Authorize(needed) is null;
+        Interlocked.Decrement(ref _inFlight);
+        try
+        {
+            await RunRoute(ctx, route).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Increment(ref _inFlight);
+        }
+    }
+
+    private static Task RunRoute(HttpRequestContext ctx, Route route) =>
+        PathParameters.NeedsPlusSetting(ctx, route) ? RunAfterPlusSetting(ctx, route) : DecodeAndRun(ctx, route);
 
     private static async Task RunAfterPlusSetting(HttpRequestContext ctx, Route route)
     {

@@ -31,6 +31,12 @@ internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpO
     /// <summary>A token that is cancelled when the client disconnects.</summary>
     public CancellationToken Aborted => Http.RequestAborted;
 
+    /// <summary>A token that is cancelled when the server begins to shut down. Only for endless routes.</summary>
+    public CancellationToken Stopping { get; set; }
+
+    /// <summary>Repeats the permission check, because a token can be revoked. Only for endless routes.</summary>
+    public Func<bool> IsStillAuthorized { get; set; } = static () => true;
+
     /// <summary>Whether the path uses the legacy form, /riak/bucket/key.</summary>
     public bool IsLegacyPath => Target.Segments is ["riak", ..];
 

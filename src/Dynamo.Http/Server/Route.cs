@@ -6,6 +6,9 @@ internal sealed record Route(RouteMethods Methods, int BucketSegment, int KeySeg
 {
     /// <summary>Whether the route accesses keys and is subject to load shedding. Administration never is.</summary>
     public bool AccessesKeys { get; init; }
+
+    /// <summary>Whether the response streams until the client leaves. It has its own limit, and ends at shutdown.</summary>
+    public bool IsEndless { get; init; }
 }
 
 /// <summary>The HTTP methods that a route allows, each with its required permission.</summary>

@@ -40,6 +40,8 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _index = new(Read, 1, 0, IndexEndpoint.Get) { AccessesKeys = true };
 
+    private readonly Route _watch = new(Read, 1, 0, WatchEndpoint.Get) { IsEndless = true };
+
     private readonly Route _riakPreflist = new(Read, 1, 3, Preflist.Get);
 
     private readonly Route _newDataType = new(new((Right.Write, "POST")), 1, 0, DataTypeEndpoint.Create) { AccessesKeys = true };
@@ -103,6 +105,7 @@ internal sealed class Routes(MinuteWindow window)
         ["buckets", _, "datatypes"] or ["buckets", _, "datatypes", ""] => _newDataType,
         ["buckets", _, "datatypes", _] => _dataType,
         ["buckets", _, "index", _] or ["buckets", _, "index", _, _] or ["buckets", _, "index", _, _, _] => _index,
+        ["buckets", _, "watch"] => _watch,
         ["buckets", _, "props"] => _props,
         ["types", _, "props"] => _typeProps,
         ["riak", _] => _legacyBucket,

@@ -52,7 +52,8 @@ public sealed class MessageTableTests
 
     [Fact]
     public void Exactly_these_messages_can_serve_a_client_request() => Assert.Equal(
-        "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
+        "ChangesGet ChangesGetReply "
+        + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply ReplicaDigest ReplicaDigestReply "
         + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));

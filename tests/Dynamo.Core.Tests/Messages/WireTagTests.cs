@@ -9,6 +9,7 @@ public class WireTagTests
 {
     private static readonly Type[] LocalOnly = 
     [
+        typeof(RowsChanged),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(AbroadSeen),
@@ -44,14 +45,15 @@ public class WireTagTests
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55"
-            + " DurabilityQuery=120 DurabilityReply=121",
+            + " DurabilityQuery=120 DurabilityReply=121"
+            + " ChangesGet=130 ChangesGetReply=131",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
-            + " ConsistentWriteRequest=20", Numbers<RequestTag>());
+            + " ConsistentWriteRequest=20 WatchRequest=30", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"
-            + " ConditionFailed=20",
+            + " ConditionFailed=20 WatchPage=30",
             Numbers<OutcomeTag>());
 
         // Enums whose values are sent on the wire.
@@ -72,6 +74,7 @@ public class WireTagTests
         var key = Key.Of("b", "k");
         Message[] local =
         [
+            new RowsChanged([key]),
             new CoordinateWrite(default, default, key, VersionVector.Empty, null, false, default),
             new CoordinateWriteReply(default, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""),
             new ReapCandidates(default, default),

@@ -56,6 +56,10 @@ internal static class WireCases
         r => new OutlineGet(Any.Id(r), Any.Many(r, 5, static x => new PartitionedKey(Any.Partition(x), Any.Key(x)))),
         r => new OutlineGetReply(Any.Id(r), Any.Many(r, 5, Any.Record), r.Chance(0.5)),
         r => new IndexDoubt(Any.Many(r, 5, static x => new PartitionedKey(Any.Partition(x), Any.Key(x)))),
+        r => new ChangesGet(Any.Key(r).Bucket, new LogPosition(r.Next(), r.Next()), r.Chance(0.5)),
+        r => new ChangesGetReply(
+            Any.Key(r).Bucket, new LogPosition(r.Next(), r.Next()), new LogPosition(r.Next(), r.Next()),
+            Any.Many(r, 5, Name), r.Chance(0.5)),
         r => new AbroadAsk(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
         r => new AbroadIs(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {
@@ -102,6 +106,7 @@ internal static class WireCases
         },
         Increment,
         r => new OwnerReadRequest(Any.Key(r), r.Next(), r.Below(int.MaxValue), Any.GetOptions(r)),
+        r => new WatchRequest(Any.Key(r).Bucket, Any.Bytes(r, r.Below(9)), Any.Text(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => new ReadListing(r.Next(), (ListingStep)r.Below(3), MaybeBucket(r)),
         r => new FindRequest(Range(r), 1 + r.Below(FindRequest.MostOnPage)) { Pattern = Any.Text(r), Timeout = Any.MaybeSpan(r) },
     ];
@@ -112,6 +117,7 @@ internal static class WireCases
         r => new NotFound(Any.Bytes(r, r.Below(40)), r.Chance(0.5) ? null : (long)r.Next()) { IsWithoutOwners = r.Chance(0.3) },
         r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)) { Version = r.Chance(0.5) ? 0 : (long)(r.Next() >> 1) },
         r => new ConditionFailed(r.Chance(0.5)),
+        r => new WatchPage(Any.Many(r, 5, Name), Any.Text(r), r.Chance(0.5)),
         r => new Listing(MaybeBucket(r), Any.Many(r, 5, Name), r.Chance(0.5)),
         r => new Matches(Any.Many(r, 5, static x => Place(x, 9)), r.Chance(0.5)),
         r => new Unavailable((QuorumKind)r.Below(5), r.Below(17), r.Below(17), r.Chance(0.5)),
