@@ -129,7 +129,7 @@ public sealed class WatchResetTests
         SetProperties(cluster, new BucketProperties { Watch = true, NVal = 1 });
         var (consumer, added) = (new WatchConsumer(cluster, N1), new NodeId("n04"));
         cluster.Add(added);
-        var join = new MembershipChange.Join(new RingMember(added), new ChangeOrigin(N1, cluster.Now));
+        var join = new MembershipChange.Join(new RingMember(added), new ChangeOrigin(N1, "test", cluster.Now));
         Assert.Equal("", cluster.Change(N1, force: false, join));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(1), TimeSpan.FromMinutes(5)));
         Assert.Equal([Reset], consumer.Drain(added));
