@@ -178,6 +178,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(key);
         var call = new Call(options?.Timeout ?? Timeout);
+        if (writeBack) options = (options ?? GetOptions.None) with { IncludeExpiry = true };
         var outcome = await Send("get", key, new AsyncRequest(new GetRequest(key, options ?? GetOptions.None), coordinate), cancellationToken).ConfigureAwait(false);
         var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);

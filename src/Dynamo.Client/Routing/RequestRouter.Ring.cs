@@ -181,7 +181,7 @@ internal sealed partial class RequestRouter
                 {
                     Options = hasDefaultTimeout && ReferenceEquals(get.Options, GetOptions.None)
                         ? _defaultGetOptions
-                        : get.Options with { Timeout = NodeSideTimeout(left) },
+                        : Supported(get.Options) with { Timeout = NodeSideTimeout(left) },
                 };
             case PutRequest put:
                 return put with { Options = WithTimeout(put.Options, hasDefaultTimeout, left) };
@@ -195,6 +195,10 @@ internal sealed partial class RequestRouter
                 return routed.Request;
         }
     }
+
+    // An older node would drop the whole batch, so the get is sent without the request for expiry times.
+    private GetOptions Supported(GetOptions options) =>
+        options.IncludeExpiry && _protocolLevel < Expiry.ReadLevel ? options with { IncludeExpiry = false } : options;
 
     private PutOptions WithTimeout(PutOptions options, bool hasDefaultTimeout, TimeSpan left) =>
         hasDefaultTimeout && ReferenceEquals(options, PutOptions.None)
@@ -233,7 +237,7 @@ internal sealed partial class RequestRouter
         var ownersGet = new ClientCoordinatedGet(++_nextId, get, owners, now, deadline, caller);
         _coordinatedGets.Add(ownersGet.Id, ownersGet);
         _openGets++;
-        var others = new OwnerReadRequest(get.Key, _nodes.Version, MaxInlineValueBytes, get.Options);
+        var others = new OwnerReadRequest(get.Key, _nodes.Version, MaxInlineValueBytes, Supported(get.Options));
         for (var i = 0; i < owners.Length; i++)
             effects.Add(new RouterEffect.Send(
                 owners[i], (ownersGet.Id << RoutedRequest.AttemptBits) | (uint)i, i == 0 ? others with { ShowUpTo = int.MaxValue } : others));

@@ -45,17 +45,20 @@ public sealed partial class DynamoClient
         var (resolver, call) = (ResolverForUpdate(key.Bucket), CallFor(rules));
         using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken)
             .ConfigureAwait(false);
-        Value? value = null;
+        var (value, keepsExpiry) = ((Value?)null, false);
         var written = await ReadThenWrite(key, Prepare, rules, call, cancellationToken).ConfigureAwait(false);
         // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
         for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
         {
             var (siblings, context) = (written.Siblings, written.Context);
             value = WithIndexTerms(key, resolver(key, siblings));
-            if (siblings.Length > ContendedSiblingCount && await call.BackOff(cancellationToken).ConfigureAwait(false))
+            var hasBackedOff = siblings.Length > ContendedSiblingCount
+                && await call.BackOff(cancellationToken).ConfigureAwait(false);
+            // Only a read returns the expiry times of the concurrent versions.
+            if (hasBackedOff || keepsExpiry)
             {
-                var read = await Get(key, cancellationToken, new GetOptions { Timeout = call.Remaining })
-                    .ConfigureAwait(false);
+                var again = new GetOptions { Timeout = call.Remaining, IncludeExpiry = true };
+                var read = await Get(key, cancellationToken, again).ConfigureAwait(false);
                 if (!read.IsSuccess || read.Siblings.IsEmpty) break;
                 value = ValueOf(read)!;
                 if (read.Siblings.Length == 1) break;
@@ -75,6 +78,7 @@ public sealed partial class DynamoClient
         {
             var found = ValueOf(WithMerged(read));
             value = change(found);
+            keepsExpiry = rules.KeepsExpiry && PendingWrite.ExpiryOf(read.Siblings) is not null;
             if (value is null || !ReferenceEquals(value, found)) return rules.Update(value, read.Siblings);
             if (read.Siblings.Length == 1) return null;
             // The value is unchanged, but is written anyway to replace the siblings that it was merged from.
@@ -95,8 +99,8 @@ public sealed partial class DynamoClient
             _log.Warning(
                 "{0}",
                 $"Update in {TypedBucket.Show(bucket)} may lose changes: KeepLatest keeps only one of several "
-                + $"concurrent updates. Use .Merge<T>({BucketArguments(bucket)}, (a, b) => …) in the client's options "
-                + "instead, or store the objects as maps.");
+                + $"concurrent updates. Use .Merge<T>({BucketArguments(bucket)}, (a, b) => …) in the client's "
+                + "options instead, or store the objects as maps.");
         return resolver;
     }
 
@@ -134,7 +138,8 @@ public sealed partial class DynamoClient
         Key key, GetOptions options, Call call, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
-        var outcome = await call.Read(options, Attempt, cancellationToken).ConfigureAwait(false);
+        var outcome = await call.Read(options with { IncludeExpiry = true }, Attempt, cancellationToken)
+            .ConfigureAwait(false);
         return outcome.IsSuccess ? new ReadAnswer(key, outcome) : throw new DynamoException(key, outcome);
 
         Task<Outcome> Attempt(GetOptions attempt) =>

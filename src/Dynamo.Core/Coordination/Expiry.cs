@@ -6,6 +6,9 @@ public static partial class Expiry
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that expiry requires.</summary>
     internal const int Level = 1;
 
+    /// <summary>The protocol level from which clients can read expiry times.</summary>
+    internal const int ReadLevel = 6;
+
     /// <summary>The shortest time to live.</summary>
     public static TimeSpan MinTtl => TimeSpan.FromMilliseconds(1);
 
@@ -36,6 +39,10 @@ public static partial class Expiry
         IncrementRequest { Options.Ttl: not null } => new BadRequest("A counter cannot have a time to live."),
         _ => null,
     };
+
+    /// <summary>Marks the outcome of a get to be sent with its expiry times, if the options request them.</summary>
+    internal static Outcome AsRequested(Outcome outcome, GetOptions options) =>
+        options.IncludeExpiry && outcome is Found found ? found with { IncludesExpiry = true } : outcome;
 
     /// <summary>Returns the effective TTL of a put, or null if the value does not expire.</summary>
     internal static TimeSpan? TtlOf(PutRequest put, BucketProperties bucket) =>

@@ -43,6 +43,9 @@ public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte
     /// <summary>The key's full record if <see cref="GetOptions.IncludeRecord"/> is set, otherwise null.</summary>
     internal Record? Record { get; init; }
 
+    /// <summary>Whether the expiry times are serialized; see <see cref="GetOptions.IncludeExpiry"/>.</summary>
+    internal bool IncludesExpiry { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => Siblings.Length == 1 ? "One value." : $"{Siblings.Length} siblings.";

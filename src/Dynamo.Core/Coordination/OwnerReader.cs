@@ -73,6 +73,7 @@ public sealed partial class OwnerReader
         var shown = reply.Record.BodyBytes <= _request.ShowUpTo
             ? new ReadResult(null, reply.Record, _lastWriteWins, _self).ToOutcome(_request.Key, contexts, now)
             : null;
+        if (shown is not null) shown = Expiry.AsRequested(shown, _request.Options);
         Outcome ??= new OwnerRead(_quorum, VersionsHash.Of(reply.Record), shown);
     }
 

@@ -35,6 +35,8 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
 
     private DynamoError? Validate()
     {
+        if (System.Text.Encoding.UTF8.GetByteCount(Range.Field) > MaxTermBytes)
+            return new DynamoError(ErrorCode.LimitExceeded, $"A field name must not exceed {MaxTermBytes} bytes.");
         if (IndexField.Validate(Range.Field) is { } error) return error;
         if (!TypedBucket.IsTyped(Range.Bucket) && Key.ValidateBucket(Range.Bucket) is { } invalid) return invalid;
         if (Limit is < 1 or > MaxPageSize) return DynamoError.Invalid($"The page size must be 1 to {MaxPageSize}.");

@@ -59,10 +59,14 @@ public static partial class RecordCodec
     }
 
     /// <summary>Appends siblings for a client: in the given order, without a clock and without expiry times.</summary>
-    public static void Write(WireWriter to, ImmutableArray<Sibling> siblings)
+    public static void Write(WireWriter to, ImmutableArray<Sibling> siblings) =>
+        Write(to, siblings, includeExpiry: false);
+
+    /// <summary>Appends siblings for a client, with their expiry times if it has requested them.</summary>
+    internal static void Write(WireWriter to, ImmutableArray<Sibling> siblings, bool includeExpiry)
     {
         var nodes = default(NodeTable);
-        Write(to, siblings, ref nodes, omitExpiry: true);
+        Write(to, siblings, ref nodes, omitExpiry: !includeExpiry);
     }
 
     /// <summary>Appends a value.</summary>

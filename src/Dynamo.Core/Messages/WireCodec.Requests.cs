@@ -124,7 +124,8 @@ public static partial class WireCodec
 
     private static void Options(WireWriter to, GetOptions options)
     {
-        to.Bool(options != Core.GetOptions.None);
+        // 0 = no options, 1 = options follow, 2 = they follow and include the expiry (from protocol level 6).
+        to.Byte((byte)(options.IncludeExpiry ? 2 : options != Core.GetOptions.None ? 1 : 0));
         if (options == Core.GetOptions.None) return;
         Size(to, options.R);
         Size(to, options.PR);
@@ -133,16 +134,20 @@ public static partial class WireCodec
         OptionalSpan(to, options.Timeout);
     }
 
-    private static GetOptions GetOptions(ref WireReader from) => !from.Bool()
-        ? Core.GetOptions.None
-        : new GetOptions
+    private static GetOptions GetOptions(ref WireReader from)
+    {
+        var kind = from.Byte();
+        if (kind > 2) from.Fail("A get has unknown options.");
+        return kind == 0 ? Core.GetOptions.None : new GetOptions
         {
             R = Size(ref from),
             PR = Size(ref from),
             NotFoundOk = OptionalBool(ref from),
             BasicQuorum = OptionalBool(ref from),
             Timeout = OptionalSpan(ref from),
+            IncludeExpiry = kind == 2,
         };
+    }
 
     private static void Options(WireWriter to, PutOptions options)
     {
@@ -188,7 +193,7 @@ public static partial class WireCodec
                 break;
             case Found o:
                 to.Byte((byte)OutcomeTag.Found);
-                RecordCodec.Write(to, o.Siblings);
+                RecordCodec.Write(to, o.Siblings, o.IncludesExpiry);
                 Context(to, o.Context, o.IsWithoutOwners);
                 break;
             case NotFound o:

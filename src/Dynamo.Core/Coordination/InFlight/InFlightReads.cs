@@ -38,7 +38,7 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
     {
         if (_get?.Result is not { } read) return Rejection;
         if (request.Options.PlainContext) read = read with { Fastest = default };
-        var outcome = read.ToOutcome(request.Key, Node.Contexts, now);
+        var outcome = Expiry.AsRequested(read.ToOutcome(request.Key, Node.Contexts, now), request.Options);
         return !request.Options.IncludeRecord ? outcome : outcome switch
         {
             Found found => found with { Record = read.Merged },
