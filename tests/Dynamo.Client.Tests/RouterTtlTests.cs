@@ -53,6 +53,17 @@ public sealed class RouterTtlTests
         Assert.Equal(typed.Length, _router.InFlight);
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void Expiry_times_are_requested_only_if_every_member_supports_it(int level, bool isRequested)
+    {
+        ReportLevel(level);
+        _router.Request(new GetRequest(RouterDriver.Cart, new GetOptions { IncludeExpiry = true }), "get", Now, _effects);
+        var sent = Assert.IsType<GetRequest>(Assert.Single(_effects.OfType<RouterEffect.Send>()).Request);
+        Assert.Equal(isRequested, sent.Options.IncludeExpiry);
+    }
+
     private void ReportLevel(int level)
     {
         ImmutableArray<RingSnapshot.Node> nodes = [.. _founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];

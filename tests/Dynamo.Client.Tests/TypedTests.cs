@@ -26,6 +26,22 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Assert.Equal(("""{"items":["bread"]}""", "application/json"), (stored.Text, stored.Value!.ContentType));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Expiry_times_are_sent_only_to_reads_that_request_them(bool coordinateGets)
+    {
+        var options = new DynamoClientOptions { Contacts = [nodes.Contact(1)], CoordinateGets = coordinateGets };
+        await using var client = DynamoClient.Start(nodes.CreateClientSystem(), options);
+        var (key, ttl) = ($"{coordinateGets}", new PutOptions { Ttl = TimeSpan.FromHours(1), W = QuorumSize.All });
+        await LoopbackCluster.Until(
+            () => client.Put("expiring", key, "1"u8.ToArray(), options: ttl).Result.IsSuccess, "TTLs are supported");
+        await LoopbackCluster.Until(
+            () => client.ReadEntryAsync<int>("expiring", key).Result.ExpiresAt is not null, "the expiry is read");
+        // The first release cannot decode an expiry time, and sends the same request as this get.
+        Assert.Equal(0, (await client.Get("expiring", key)).Siblings[0].ExpiresAt);
+    }
+
     [Fact]
     public async Task Typed_calls_support_bucket_types()
     {
