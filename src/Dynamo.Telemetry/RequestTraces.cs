@@ -99,7 +99,8 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             if (tally.W > 0) activity.SetTag("dynamo.w", tally.W);
             if (ended.Outcome is Found found) activity.SetTag("dynamo.siblings", found.Siblings.Length);
             if (ended.Outcome is Matches matches) activity.SetTag("dynamo.matches", matches.Places.Length);
-            if (!ended.Outcome.IsSuccess) activity.SetStatus(ActivityStatusCode.Error, ended.Outcome.Message);
+            if (ended.Outcome is not ({ IsSuccess: true } or ConditionFailed))
+                activity.SetStatus(ActivityStatusCode.Error, ended.Outcome.Message);
         }
 
         Stop(activity);

@@ -112,6 +112,14 @@ public sealed class ConfigTests : IDisposable
             Load("dynamo.storage={ engine = buffered, buffer { max-writes = 7, max-bytes = 1MiB } }").Storage!.Buffer);
     }
 
+    [Theory]
+    [InlineData("engine = memory", "dynamo.storage.engine = memory")]
+    [InlineData("engine = buffered, sync = process", "dynamo.storage.sync = process")]
+    [InlineData("engine = buffered", null)]
+    [InlineData("engine = akka-persistence, sync = process", null)]
+    public void Storage_that_does_not_sync_is_reported_to_the_node(string storage, string? setting) =>
+        Assert.Equal(setting, Load($"dynamo.storage={{ {storage} }}").Node.Settings.UnsyncedSetting);
+
     [Fact]
     public void The_row_cache_defaults_to_a_share_of_memory_and_can_be_configured()
     {

@@ -43,7 +43,7 @@ public sealed class DocumentedTests
         await using var service = await Service.Start();
         var mentioned = ((string[])["guide", "operations", "reference"]).SelectMany(static section => Directory.GetFiles(Path.Combine(DocsDirectory(), section), "*.md"))
             .Concat(Directory.GetFiles(DocsDirectory(), "*.md")).Append(Path.Combine(DocsDirectory(), "..", "README.md"))
-            .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?:`(?:GET |PUT |POST |DELETE )?|:80(?:98|99)|:8100)(/(?:admin|health|stats|metrics|ping|mapred)[a-z/]*)")
+            .SelectMany(static file => Regex.Matches(File.ReadAllText(file), @"(?:`(?:GET |PUT |POST |DELETE )?|:80(?:98|99)|:8100)(/(?:admin|health|stats|metrics|ping|mapred)[a-z/-]*)")
                 .Select(m => (File: Path.GetFileName(file), Path: m.Groups[1].Value))).Distinct().ToList();
         Assert.True(mentioned.Count > 10, $"only {mentioned.Count} paths were found");
         foreach (var (file, path) in mentioned.Where(static m => !m.Path.EndsWith('/')))

@@ -232,6 +232,17 @@ public sealed class WriteTests
         Assert.Equal(404, (await service.Request("GET", Target)).Status);
     }
 
+    [Theory]
+    [InlineData(true, "unknown")]
+    [InlineData(false, null)]
+    public async Task A_header_marks_a_write_that_may_still_take_effect(bool mayTakeEffect, string? header)
+    {
+        await using var service = await Service.Start();
+        service.Node.Intercept = _ => Task.FromResult<Outcome>(new TimedOut(QuorumKind.W, 2, 1, mayTakeEffect));
+        var response = await service.Put(Target, "v");
+        Assert.Equal((503, header), (response.Status, response.Header("X-Dynamo-Outcome")));
+    }
+
     [Fact]
     public async Task A_conditional_write_fails_if_its_read_fails()
     {

@@ -145,7 +145,8 @@ public sealed class NodeCounters
             case "put" or "delete" or "increment":
                 _puts.Value++;
                 if (ended.Operation == "delete") Add(CounterNames.NodeDeletes);
-                if (!ended.Outcome.IsSuccess) Add(CounterNames.PutErrors);
+                // A failed condition is the expected result of contention, not a fault.
+                if (ended.Outcome is not ({ IsSuccess: true } or ConditionFailed)) Add(CounterNames.PutErrors);
                 break;
         }
     }

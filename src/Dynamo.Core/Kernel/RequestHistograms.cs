@@ -70,7 +70,7 @@ public static class OutcomeNames
     public static readonly ImmutableArray<string> All =
     [
         "found", "not_found", "stored", "listed", "unavailable", "timed_out", "too_large", "bad_context", "bad_request",
-        "overloaded", "not_ready", "other",
+        "overloaded", "not_ready", "other", "condition_failed",
     ];
 
     /// <summary>Returns the name of an outcome.</summary>
@@ -91,6 +91,7 @@ public static class OutcomeNames
         BadRequest => 8,
         Overloaded => 9,
         NotReady => 10,
+        ConditionFailed => 12,
         _ => 11,
     };
 }
