@@ -79,6 +79,11 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
 
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => Memory.ScanIndex(range, limit);
 
+    public IReadOnlyList<IndexRow> ScanIndexDescending(IndexRange range, int limit) => Memory.ScanIndex(range, limit);
+
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit) =>
+        Memory.ScanKeysDescending(partition, before, limit);
+
     public IReadOnlyList<PartitionId> Partitions() => Memory.Partitions();
 
     public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes() => _memory.Sizes();

@@ -99,6 +99,19 @@ public sealed partial class MemoryEngine : IStorageEngine
         }
     }
 
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit)
+    {
+        ArgumentNullException.ThrowIfNull(before);
+        lock (_lock)
+        {
+            return Rows(partition) is { } rows
+                ? [.. rows.Table.Before(before).Take(limit).Select(static row => (row.Key, row.Item.IsDeleted))]
+                : [];
+        }
+    }
+
+    IReadOnlyList<IndexRow> INodeStore.ScanIndexDescending(IndexRange range, int limit) => ScanIndex(range, limit);
+
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit)
     {
         ArgumentNullException.ThrowIfNull(range);

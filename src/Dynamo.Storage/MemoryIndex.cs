@@ -32,12 +32,17 @@ internal sealed class MemoryIndex
         }
     }
 
-    /// <summary>Returns the entries of a range in order.</summary>
-    public IEnumerable<Entry> Scan(IndexRange range)
+    /// <summary>Returns the entries of a range in the range's order.</summary>
+    public IEnumerable<Entry> Scan(IndexRange range) =>
+        !_fields.TryGetValue((range.Bucket, range.Field), out var entries) ? []
+        : range.IsDescending ? Descending(entries, range)
+        : Ascending(entries, range);
+
+    public void Clear() => _fields.Clear();
+
+    private static IEnumerable<Entry> Ascending(SortedSet<Entry> entries, IndexRange range)
     {
-        if (!_fields.TryGetValue((range.Bucket, range.Field), out var entries)) yield break;
-        var first = new Entry(new IndexPlace(range.From, default), default, null!);
-        if (range.After is { } after && after.CompareTo(first.Place) > 0) first = first with { Place = after };
+        var first = new Entry(range.LowerLimit, default, null!);
         var last = entries.Max;
         if (InOrder.Compare(first, last) > 0) yield break;
         foreach (var entry in entries.GetViewBetween(first, last))
@@ -47,7 +52,14 @@ internal sealed class MemoryIndex
         }
     }
 
-    public void Clear() => _fields.Clear();
+    private static IEnumerable<Entry> Descending(SortedSet<Entry> entries, IndexRange range)
+    {
+        var first = new Entry(new IndexPlace(range.From, default), default, null!);
+        var last = new Entry(range.UpperLimit, default, null!);
+        return InOrder.Compare(first, last) > 0
+            ? []
+            : entries.GetViewBetween(first, last).Reverse().Where(entry => range.Contains(entry.Place));
+    }
 
     /// <summary>A term of a key.</summary>
     internal readonly record struct Entry(IndexPlace Place, PartitionId Partition, Key Key);

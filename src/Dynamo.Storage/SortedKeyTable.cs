@@ -46,4 +46,15 @@ internal sealed class SortedKeyTable<T>
 
         return page;
     }
+
+    /// <summary>Returns the items that precede a key in its bucket, in descending order.</summary>
+    public IEnumerable<(Key Key, T Item)> Before(Key before)
+    {
+        if (_order.Min is not { } first || first.CompareTo(before) > 0) yield break;
+        foreach (var key in _order.GetViewBetween(first, before).Reverse())
+        {
+            if (key.Bucket != before.Bucket) yield break;
+            if (key.CompareTo(before) < 0) yield return (key, _items[key]);
+        }
+    }
 }

@@ -249,6 +249,12 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             }
 
             Assert.True(listed.SequenceEqual(engine.ScanKeys(partition, bucket, after, limit)), $"{where}: keys");
+            var before = after ?? Keys[^1];
+            var preceding = expected.Records
+                .Where(x => x.Key.Item1 == partition && x.Key.Item2.Bucket == before.Bucket && x.Key.Item2.CompareTo(before) < 0)
+                .Select(x => (x.Key.Item2, x.Value.Record.IsDeleted)).Reverse().Take(limit).ToList();
+            Assert.True(preceding.SequenceEqual(engine.ScanKeysDescending(partition, before, limit)), $"{where}: keys before");
+            Assert.Equal(preceding, DescendingScans.OfKeys(engine, partition, before, limit));
         }
 
         for (var i = 0; i < 4; i++) CompareIndex(engine, model, expected, random, where);
@@ -291,6 +297,10 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         var limit = 1 + random.Below(8);
         var rows = IndexOf(expected.Records.Select(static x => (x.Key.Item1, x.Key.Item2, x.Value)), range).ToList();
         Assert.True(rows.Take(limit).SequenceEqual(engine.ScanIndex(range, limit)), $"{where}: index {range}");
+        var descending = range with { IsDescending = true };
+        var reversed = IndexOf(expected.Records.Select(static x => (x.Key.Item1, x.Key.Item2, x.Value)), descending)
+            .Reverse().Take(limit);
+        Assert.True(reversed.SequenceEqual(engine.ScanIndexDescending(descending, limit)), $"{where}: index {descending}");
         if (rows.Count > 0) Count("index row");
         if (rows.Count > limit) Count("page of an index ends within");
         if (rows.Exists(row => Key.TryIn(range.Bucket, row.Place.Name.Span, out var key) && model.IsQueued(row.Partition, key))) Count("index row of a queued record");

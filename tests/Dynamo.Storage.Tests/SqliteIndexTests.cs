@@ -126,16 +126,18 @@ public sealed class SqliteIndexTests : IDisposable
     }
 
     // The plan is one index seek and one lookup per match, with no sort or table scan.
-    [Fact]
-    public void An_index_scan_seeks_to_its_first_row()
+    [Theory]
+    [InlineData(IndexTable.ScanSql, "(t,n)>(?,?) AND t<?")]
+    [InlineData(IndexTable.DescendingScanSql, "t>? AND (t,n)<(?,?)")]
+    public void An_index_scan_seeks_to_its_first_row(string sql, string bounds)
     {
         Fill();
         using var connection = new Connection(_folder.Database, _folder.Options, readOnly: true);
-        using var plan = new Statement(connection.Handle, "EXPLAIN QUERY PLAN " + IndexTable.ScanSql);
+        using var plan = new Statement(connection.Handle, "EXPLAIN QUERY PLAN " + sql);
         var steps = new List<string>();
         while (plan.Step()) steps.Add(plan.Text(3));
         Assert.Equal(
-            ["SEARCH term USING PRIMARY KEY (f=? AND (t,n)>(?,?) AND t<?)", "SEARCH record USING PRIMARY KEY (p=? AND b=? AND n=?) LEFT-JOIN"],
+            [$"SEARCH term USING PRIMARY KEY (f=? AND {bounds})", "SEARCH record USING PRIMARY KEY (p=? AND b=? AND n=?) LEFT-JOIN"],
             steps.Where(static step => step.Contains(" USING PRIMARY KEY ", StringComparison.Ordinal)));
         Assert.DoesNotContain(steps, static step => step.Contains("SCAN ", StringComparison.Ordinal) || step.Contains("TEMP", StringComparison.Ordinal));
     }

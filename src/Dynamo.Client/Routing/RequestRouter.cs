@@ -263,6 +263,7 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            FindRequest { Range.IsDescending: true } => ("descending index queries", FindRequest.DescendingLevel),
             FindRequest => ("secondary indexes", FindRequest.Level),
             _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("bucket types", BucketTypes.Level),
             PutRequest { Options.Ttl: not null } => ("TTLs", Expiry.Level),

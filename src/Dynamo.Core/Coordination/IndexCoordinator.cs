@@ -231,15 +231,16 @@ internal sealed class IndexCoordinator
         return true;
     }
 
-    // A k-way merge: it pauses as soon as an unfinished source runs out of rows, since its next may be the lowest.
+    // A k-way merge: it pauses as soon as an unfinished source runs out of rows, since its next may come first.
     private void Merge(Instant now)
     {
         while (HasRoom && _sources.TrueForAll(static source => !source.IsEmpty || source.IsDone))
         {
-            IndexRow? lowest = null;
+            IndexRow? next = null;
             foreach (var source in _sources)
-                if (!source.IsEmpty && (lowest is null || source.Head.Place.CompareTo(lowest.Value.Place) < 0)) lowest = source.Head;
-            if (lowest is not { } first)
+                if (!source.IsEmpty && (next is null || _range.Compare(source.Head.Place, next.Value.Place) < 0))
+                    next = source.Head;
+            if (next is not { } first)
             {
                 _isExhausted = true;
                 return;

@@ -11,6 +11,9 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     /// <summary>The protocol level (<see cref="FormatLevel"/>) that index queries require.</summary>
     internal const int Level = 4;
 
+    /// <summary>The protocol level that <see cref="IndexRange.IsDescending"/> requires.</summary>
+    internal const int DescendingLevel = 6;
+
     public const int MaxPageSize = 1000;
 
     /// <summary>The maximum length of a term or regular expression, in bytes.</summary>
@@ -30,6 +33,9 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
         _ when rings is not null and { FormatLevel: < Level } =>
             new NotReady(
                 $"Indexes cannot be queried until every member runs a version that supports them{rings.PendingUpgradeSuffix}"),
+        FindRequest { Range.IsDescending: true } when rings is { FormatLevel: < DescendingLevel } => new NotReady(
+            "Indexes cannot be queried in descending order until every member runs a version that supports it"
+            + rings.PendingUpgradeSuffix),
         _ => null,
     };
 
@@ -49,7 +55,7 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     }
 }
 
-/// <summary>One page of results of a secondary index query, sorted by term and then by key.</summary>
+/// <summary>One page of results of a secondary index query, sorted by term and then by key, or in reverse.</summary>
 /// <param name="Places">The matches. A key appears once per matching term.</param>
 /// <param name="Last">Whether this is the final page.</param>
 public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Outcome

@@ -87,7 +87,9 @@ internal static class IndexReader
     {
         for (var batchSize = ScanBatchSize / 8; ; batchSize = ScanBatchSize)
         {
-            var page = store.ScanIndex(range, batchSize);
+            var page = range.IsDescending
+                ? store.ScanIndexDescending(range, batchSize)
+                : store.ScanIndex(range, batchSize);
             foreach (var row in page) yield return row;
             if (page.Count < batchSize) yield break;
             range = range with { After = page[^1].Place };

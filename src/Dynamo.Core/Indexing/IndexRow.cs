@@ -53,12 +53,30 @@ public sealed record IndexRange(string Bucket, string Field, ReadOnlyMemory<byte
     /// <summary>The position after which to resume, or null for the first page.</summary>
     public IndexPlace? After { get; init; }
 
+    /// <summary>Whether the range is read from <see cref="To"/> down to <see cref="From"/>.</summary>
+    public bool IsDescending { get; init; }
+
+    /// <summary>Compares two positions in the order in which the range is read.</summary>
+    internal int Compare(IndexPlace x, IndexPlace y) => IsDescending ? y.CompareTo(x) : x.CompareTo(y);
+
+    /// <summary>The exclusive position at which an ascending scan starts.</summary>
+    internal IndexPlace LowerLimit => After is { } after && after.Term.Span.SequenceCompareTo(From.Span) >= 0
+        ? after
+        : new IndexPlace(From, default);
+
+    /// <summary>The exclusive position at which a descending scan starts.</summary>
+    /// <remarks>Appending a zero byte to a term gives the next term in byte order.</remarks>
+    internal IndexPlace UpperLimit => After is { } after && after.Term.Span.SequenceCompareTo(To.Span) <= 0
+        ? after
+        : new IndexPlace((byte[])[.. To.Span, 0], default);
+
     /// <summary>Returns whether a position is within the bounds and beyond <see cref="After"/>.</summary>
     public bool Contains(IndexPlace place) => place.Term.Span.SequenceCompareTo(From.Span) >= 0
-        && place.Term.Span.SequenceCompareTo(To.Span) <= 0 && !(After?.CompareTo(place) >= 0);
+        && place.Term.Span.SequenceCompareTo(To.Span) <= 0 && (After is not { } after || Compare(after, place) < 0);
 
     public bool Equals(IndexRange? other) => other is not null && Bucket == other.Bucket && Field == other.Field
-        && From.Span.SequenceEqual(other.From.Span) && To.Span.SequenceEqual(other.To.Span) && Nullable.Equals(After, other.After);
+        && From.Span.SequenceEqual(other.From.Span) && To.Span.SequenceEqual(other.To.Span)
+        && Nullable.Equals(After, other.After) && IsDescending == other.IsDescending;
 
     public override int GetHashCode() => (int)StableHash.Of(From.Span, StableHash.Of(Bucket));
 }
@@ -129,7 +147,7 @@ public static class IndexRows
             }
         }
 
-        rows.Sort(static (x, y) => x.Place.CompareTo(y.Place));
+        rows.Sort((x, y) => range.Compare(x.Place, y.Place));
         return rows.Count > limit ? rows[..limit] : rows;
     }
 }

@@ -14,13 +14,22 @@ internal static class KeyIndex
     /// <summary>Returns one row per key name in the page's range and partitions.</summary>
     public static IEnumerable<IndexRow> RowsOf(INodeStore store, IndexPage page)
     {
+        var range = page.Range;
         var batchSize = Math.Max(MinBatchSize, 2 * page.Limit / Math.Max(1, page.Partitions.Length));
-        var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>();
+        var heads = new PriorityQueue<IEnumerator<IndexRow>, IndexPlace>(Comparer<IndexPlace>.Create(range.Compare));
         foreach (var partition in page.Partitions)
         {
-            Enqueue(PlainKeyRows(store, partition, page.Range, batchSize).GetEnumerator());
-            foreach (var length in LengthsOfDataNames(store, partition, DataBucket.Of(page.Range.Bucket)))
-                Enqueue(DataTypeRows(store, partition, page.Range, length).GetEnumerator());
+            var plain = range.IsDescending
+                ? PlainKeyRowsDescending(store, partition, range, batchSize)
+                : PlainKeyRows(store, partition, range, batchSize);
+            Enqueue(plain.GetEnumerator());
+            foreach (var length in LengthsOfDataNames(store, partition, DataBucket.Of(range.Bucket)))
+            {
+                var crdts = range.IsDescending
+                    ? DataTypeRowsDescending(store, partition, range, length)
+                    : DataTypeRows(store, partition, range, length);
+                Enqueue(crdts.GetEnumerator());
+            }
         }
 
         while (heads.TryDequeue(out var run, out var place))
@@ -53,17 +62,43 @@ internal static class KeyIndex
             foreach (var (key, stored) in rows)
             {
                 if (key.Bucket != range.Bucket || key.Name.SequenceCompareTo(range.To.Span) > 0) yield break;
-                var name = key.Name.ToArray();
-                if (stored.Record.IsDeleted || !range.Contains(new IndexPlace(name, name))) continue;
-                var siblings = stored.Record.Siblings;
-                yield return new IndexRow(
-                    new IndexPlace(name, name), partition, IndexRows.VersionsOf(RecordCodec.ToBytes(stored.Record)),
-                    siblings is [{ ExpiresAt: > 0 and var ends }] ? ends : long.MaxValue);
+                if (RowOf(partition, key, stored.Record, range) is { } row) yield return row;
             }
 
             if (rows.Count == 0) yield break;
             after = rows[^1].Key;
         }
+    }
+
+    private static IEnumerable<IndexRow> PlainKeyRowsDescending(
+        INodeStore store, PartitionId partition, IndexRange range, int batchSize)
+    {
+        var before = Key.Bound(range.Bucket, range.UpperLimit.Term.ToArray());
+        while (store.ScanKeysDescending(partition, before, batchSize) is { Count: > 0 } keys)
+        {
+            foreach (var (key, isDeleted) in keys)
+            {
+                if (key.Name.SequenceCompareTo(range.From.Span) < 0) yield break;
+                if (isDeleted) continue;
+                var read = store.ReadOutline(partition, key);
+                if (read.Status == StoreReadStatus.Failed)
+                    throw new StoreFailedException(read.Error ?? $"{key} could not be read.");
+                if (read.Stored is { } stored && RowOf(partition, key, stored.Record, range) is { } row)
+                    yield return row;
+            }
+
+            before = keys[^1].Key;
+        }
+    }
+
+    // Returns null if the key is deleted or outside the range.
+    private static IndexRow? RowOf(PartitionId partition, Key key, Record record, IndexRange range)
+    {
+        var name = key.Name.ToArray();
+        if (record.IsDeleted || !range.Contains(new IndexPlace(name, name))) return null;
+        return new IndexRow(
+            new IndexPlace(name, name), partition, IndexRows.VersionsOf(RecordCodec.ToBytes(record)),
+            record.Siblings is [{ ExpiresAt: > 0 and var ends }] ? ends : long.MaxValue);
     }
 
     // Returns an exclusive lower bound such that the scan starts exactly at the name.
@@ -106,6 +141,31 @@ internal static class KeyIndex
                 var name = key.UserName.ToArray();
                 if (live is not null && range.Contains(new IndexPlace(name, name)))
                     yield return new IndexRow(new IndexPlace(name, name), partition, IndexRow.LiveWithoutDigest, long.MaxValue);
+            }
+        }
+    }
+
+    // Yields each CRDT at its last live row, then seeks past the rest of its rows.
+    private static IEnumerable<IndexRow> DataTypeRowsDescending(
+        INodeStore store, PartitionId partition, IndexRange range, int length)
+    {
+        var limit = range.UpperLimit.Term;
+        var before = DataBoundBefore(DataBucket.Of(range.Bucket), length, limit.Span);
+        // A longer limit was truncated to a name that sorts before it, so that name's rows belong to the range.
+        if (limit.Length > length) before = before.AfterRows();
+        while (store.ScanKeysDescending(partition, before, MinBatchSize) is { Count: > 0 } rows)
+        {
+            Key? live = null;
+            foreach (var (key, isDeleted) in rows)
+            {
+                if (key.UserName.Length != length || key.UserName.SequenceCompareTo(range.From.Span) < 0) yield break;
+                if (live is not null && key.IsRowOf(live)) continue;
+                live = isDeleted ? null : key.Row([]);
+                before = live ?? key;
+                var name = key.UserName.ToArray();
+                var place = new IndexPlace(name, name);
+                if (live is not null && range.Contains(place))
+                    yield return new IndexRow(place, partition, IndexRow.LiveWithoutDigest, long.MaxValue);
             }
         }
     }

@@ -34,6 +34,7 @@ internal static class MessageTable
         // Listings and secondary indexes.
         ListPage => new(Tag.ListPage, 0, To.Lister, Request),
         ListPageReply => new(Tag.ListPageReply, 0, To.Coordinator, Request),
+        IndexPage { Range.IsDescending: true } => new(Tag.IndexPage, 6, To.Lister, Request),
         IndexPage => new(Tag.IndexPage, 4, To.Lister, Request),
         IndexPageReply => new(Tag.IndexPageReply, 4, To.Coordinator, Request),
         OutlineGet m => new(Tag.OutlineGet, 4, To.Lister, PurposeOf(m.Id) | CrossesLinks),

@@ -11,6 +11,9 @@ public static partial class WireCodec
 
     private const ulong NeverExpires = 0;
 
+    // The flags of a range. Below protocol level 6, the byte is a Boolean that can only be HasCursor.
+    private const int HasCursor = 1, Descending = 2;
+
     private static void WriteIndex(WireWriter to, Message message)
     {
         switch (message)
@@ -74,11 +77,22 @@ public static partial class WireCodec
         to.Text(range.Field);
         to.Bytes(range.From.Span);
         to.Bytes(range.To.Span);
-        OptionalPosition(to, range.After);
+        to.Byte((byte)((range.After is null ? 0 : HasCursor) | (range.IsDescending ? Descending : 0)));
+        if (range.After is { } after) Position(to, after);
     }
 
-    private static IndexRange Range(ref WireReader from) =>
-        new(from.Bucket()?.Text ?? "", from.Text(Core.FindRequest.MaxTermBytes), Term(ref from), Term(ref from)) { After = OptionalPosition(ref from) };
+    private static IndexRange Range(ref WireReader from)
+    {
+        var range = new IndexRange(
+            from.Bucket()?.Text ?? "", from.Text(Core.FindRequest.MaxTermBytes), Term(ref from), Term(ref from));
+        var flags = from.Byte();
+        if (flags > (HasCursor | Descending)) from.Fail("An index range has unknown flags.");
+        return range with
+        {
+            After = (flags & HasCursor) == 0 ? null : Position(ref from),
+            IsDescending = (flags & Descending) != 0,
+        };
+    }
 
     private static byte[] Term(ref WireReader from) => from.Bytes(Core.FindRequest.MaxTermBytes).ToArray();
 

@@ -55,15 +55,28 @@ public interface INodeStore
     /// <remarks>Cheaper than <see cref="Scan"/>: it does not read bodies.</remarks>
     IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit);
 
+    /// <summary>Returns a page of the keys that precede a key in its bucket, in descending order.</summary>
+    /// <remarks>
+    /// Corrupt records may be skipped, and only an empty page marks the end. The default implementation scans all the
+    /// preceding keys; an override should seek.
+    /// </remarks>
+    IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit) =>
+        DescendingScans.OfKeys(this, partition, before, limit);
+
     /// <summary>Returns secondary index rows in order.</summary>
     /// <remarks>
     /// Index rows change atomically with their records, and hints are not indexed. A corrupt record keeps its index
     /// rows, with <see cref="IndexRow.Versions"/> 0. Rows may be missing while <see cref="KeysToIndex"/> is above 0.
     /// The default implementation scans the whole bucket; an override's cost should not depend on other records.
     /// </remarks>
-    /// <param name="range">The range to scan.</param>
+    /// <param name="range">The range to scan. A node passes only ascending ranges to this method.</param>
     /// <param name="limit">The number of rows, at least 1. Fewer are returned only at the end of the range.</param>
     IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => IndexRows.OfRecords(this, range, limit);
+
+    /// <summary>Works like <see cref="ScanIndex"/> for a range with <see cref="IndexRange.IsDescending"/>.</summary>
+    /// <remarks>The default implementation scans the remaining range in ascending order; an override should seek.</remarks>
+    IReadOnlyList<IndexRow> ScanIndexDescending(IndexRange range, int limit) =>
+        DescendingScans.OfIndex(this, range, limit);
 
     /// <summary>Repairs a key's index rows and returns whether they were wrong. May take as long as a write.</summary>
     bool MendIndex(PartitionId partition, Key key) => false;

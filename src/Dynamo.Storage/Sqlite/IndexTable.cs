@@ -23,11 +23,19 @@ internal sealed class IndexTable(Connection connection)
         WHERE f = (SELECT id FROM field WHERE b = ?1 AND name = ?2) AND (t, term.n) > (?3, ?4) AND t <= ?5 ORDER BY t, term.n, term.p
         """;
 
+    /// <summary>The same rows in descending order. The position is now the upper bound, and ?5 the lower.</summary>
+    internal const string DescendingScanSql = """
+        SELECT t, term.n, term.p, deleted, sum, generation, floor, body, large, f
+        FROM term LEFT JOIN record ON record.p = term.p AND record.b = ?1 AND record.n = term.n
+        WHERE f = (SELECT id FROM field WHERE b = ?1 AND name = ?2) AND (t, term.n) < (?3, ?4) AND t >= ?5
+        ORDER BY t DESC, term.n DESC, term.p DESC
+        """;
+
     // Clients choose field names, so the cache must be bounded.
     private const int MaxCachedFields = 4096;
 
     private readonly Dictionary<(string Bucket, string Name), long> _fields = [];
-    private Statement? _scan, _findTerm, _put, _remove, _field, _addField;
+    private Statement? _scan, _descendingScan, _findTerm, _put, _remove, _field, _addField;
 
     /// <summary>Returns whether the checksums of all fields are valid.</summary>
     public static bool HasIntactFields(Connection connection)
@@ -87,10 +95,12 @@ internal sealed class IndexTable(Connection connection)
     /// <summary>Returns the committed rows of a range in order; orphaned rows go to <paramref name="damaged"/>.</summary>
     public IEnumerable<(Key Key, IndexRow Row)> Scan(byte[] bucket, IndexRange range, List<OrphanedTerm> damaged)
     {
-        var rows = _scan ??= connection.Prepare(ScanSql);
-        var first = new IndexPlace(range.From, default);
-        if (range.After is { } after && after.CompareTo(first) > 0) first = after;
-        rows.Bind(1, bucket).Bind(2, Encoding.UTF8.GetBytes(range.Field)).Bind(3, first.Term.Span).Bind(4, first.Name.Span).Bind(5, range.To.Span);
+        var rows = range.IsDescending
+            ? _descendingScan ??= connection.Prepare(DescendingScanSql)
+            : _scan ??= connection.Prepare(ScanSql);
+        var (start, end) = range.IsDescending ? (range.UpperLimit, range.From) : (range.LowerLimit, range.To);
+        rows.Bind(1, bucket).Bind(2, Encoding.UTF8.GetBytes(range.Field))
+            .Bind(3, start.Term.Span).Bind(4, start.Name.Span).Bind(5, end.Span);
         using var reset = rows.ResetOnExit();
         while (rows.Step())
         {
@@ -141,6 +151,7 @@ internal sealed class PendingTerms
 {
     private readonly HashSet<RecordRow> _records = [];
     private readonly List<IndexRow> _rows = [];
+    private readonly bool _isDescending;
 
     public PendingTerms(PendingChanges<RecordRow> records, ReadOnlySpan<byte> bucket, IndexRange range)
     {
@@ -151,6 +162,7 @@ internal sealed class PendingTerms
             if (pending.Change is StoreChange.PutRecord put) _rows.AddRange(IndexRows.Of(range, row.Partition, row.Key, put.Stored.Record));
         }
 
+        _isDescending = range.IsDescending;
         _rows.Sort(Compare);
     }
 
@@ -171,8 +183,9 @@ internal sealed class PendingTerms
         return page;
     }
 
-    private static int Compare(IndexRow x, IndexRow y)
+    private int Compare(IndexRow x, IndexRow y)
     {
+        if (_isDescending) (x, y) = (y, x);
         var byPlace = x.Place.CompareTo(y.Place);
         return byPlace != 0 ? byPlace : x.Partition.CompareTo(y.Partition);
     }

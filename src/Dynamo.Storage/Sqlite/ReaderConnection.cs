@@ -9,7 +9,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     private const string HintColumns = "stamp, p, sum, generation, floor, body, large";
 
     private LargeBodies? _bodies;
-    private Statement? _record, _scan, _nextPartition, _lease, _hint, _scanHints, _cell;
+    private Statement? _record, _scan, _descendingScan, _nextPartition, _lease, _hint, _scanHints, _cell;
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
@@ -60,6 +60,31 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>
         ScanRecords(partition, range, corruptKeys)
             .Select(static at => (at.Key, at.Row.Number(2) == (long)RowKind.Deleted));
+
+    /// <summary>Returns the keys that precede a key in its bucket, in descending order, skipping corrupt rows.</summary>
+    /// <remarks>As in an ascending scan, only an intact row can end the range.</remarks>
+    public IEnumerable<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before)
+    {
+        var rows = _descendingScan ??= Prepare(
+            $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) < (?1, ?2, ?3) "
+            + "ORDER BY p DESC, b DESC, n DESC");
+        rows.Bind(1, partition.Index).Bind(2, before.BucketUtf8).Bind(3, before.Name);
+        using var reset = rows.ResetOnExit();
+        Key? previous = null;
+        while (rows.Step())
+        {
+            var at = new PartitionId(unchecked((int)rows.Number(8)));
+            if (!Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _)) continue;
+            var order = at != partition ? at.CompareTo(partition) : rows.Bytes(0).SequenceCompareTo(before.BucketUtf8);
+            if (order < 0) yield break;
+            // A corrupt key can mislead the initial seek, which then starts too high.
+            if (order > 0 || !TryReadKey(rows, out var key) || key.CompareTo(before) >= 0) continue;
+            if (previous is not null && key.CompareTo(previous) >= 0)
+                throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
+            previous = key;
+            yield return (key, rows.Number(2) == (long)RowKind.Deleted);
+        }
+    }
 
     /// <summary>The partitions that have records, in order.</summary>
     public List<PartitionId> Partitions()

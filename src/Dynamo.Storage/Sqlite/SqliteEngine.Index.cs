@@ -22,6 +22,20 @@ public sealed partial class SqliteEngine
         return page;
     }
 
+    IReadOnlyList<IndexRow> INodeStore.ScanIndexDescending(IndexRange range, int limit) => ScanIndex(range, limit);
+
+    public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit)
+    {
+        ArgumentNullException.ThrowIfNull(before);
+        var pending = PendingRecords(partition, new KeyRange(before.Bucket, null))
+            .Where(row => row.Key.CompareTo(before) < 0).ToDictionary(static row => row.Key, static row => row.Pending);
+        var page = Query(reader => reader.KeysBefore(partition, before)
+            .Where(row => !pending.ContainsKey(row.Key)).Take(limit).ToList());
+        foreach (var (key, latest) in pending)
+            if (latest.Change is StoreChange.PutRecord put) page.Add((key, put.Stored.Record.IsDeleted));
+        return [.. page.OrderByDescending(static row => row.Key).Take(limit)];
+    }
+
     public bool MendIndex(PartitionId partition, Key key) =>
         !Query(reader => reader.IsIndexed(partition, key)) && _writer.RunMaintenance(connection => connection.Rewrite(partition, key)) is null;
 }

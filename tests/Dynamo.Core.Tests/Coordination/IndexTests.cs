@@ -53,10 +53,10 @@ public class IndexTests
 
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal(live, Find(cluster, "$bucket", "_"));
-        for (var i = 0; i < 20; i++)
+        for (var i = 0; i < 60; i++)
         {
             var (from, to) = (Name(), Name());
-            var (found, range) = (new List<string>(), RangeOf("$key", from, to));
+            var (found, range) = (new List<string>(), RangeOf("$key", from, to) with { IsDescending = i % 2 == 1 });
             for (var isLast = false; !isLast;)
             {
                 var page = Assert.IsType<Matches>(cluster.Execute(cluster.Nodes[i % 4], new FindRequest(range, 7)));
@@ -64,6 +64,7 @@ public class IndexTests
                 if (!(isLast = page.Last)) range = range with { After = page.Places[^1] };
             }
 
+            if (range.IsDescending) found.Reverse();
             Assert.Equal(live.Where(name => string.CompareOrdinal(name, from) >= 0 && string.CompareOrdinal(name, to) <= 0), found);
         }
 

@@ -156,6 +156,7 @@ internal static class WireCases
     private static IndexRange Range(Prng r) => new(Any.Key(r).Bucket, Any.Text(r), Any.Bytes(r, r.Below(9)), Any.Bytes(r, r.Below(9)))
     {
         After = r.Chance(0.5) ? Place(r, 9) : null,
+        IsDescending = r.Chance(0.3),
     };
 
     private static Key AnyKey(Prng r) => r.Chance(0.2) ? AnyData.Key(r) : Any.Key(r);
