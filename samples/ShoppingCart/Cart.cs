@@ -8,24 +8,24 @@ namespace ShoppingCart;
 /// Two concurrent adds of the same product therefore give two units, and a removed unit never reappears, even after a
 /// network partition.
 /// </remarks>
-public sealed class Cart(DynamoClient dynamo, string shopper)
+public sealed class Cart(IDynamoClient dynamo, string shopper)
 {
-    private readonly StoredMap _units = dynamo.Map("carts", shopper);
+    private readonly StoredMap _units = dynamo.DataTypes.Map("carts", shopper);
     private readonly FormerCart _legacy = new(dynamo, shopper);
 
-    public Task Add(string item) => _units.Update(cart => cart.Set(item).Add($"{Guid.CreateVersion7()}"));
+    public Task Add(string item) => _units.UpdateAsync(cart => cart.Set(item).Add($"{Guid.CreateVersion7()}"));
 
     public async Task Remove(string item)
     {
         if (await _legacy.Remove(item)) return;
-        if ((await _units.Get()).Set(item).FirstOrDefault() is not { } unit) return;
-        await _units.Update(cart => cart.Set(item).Remove(unit));
+        if ((await _units.GetAsync()).Set(item).FirstOrDefault() is not { } unit) return;
+        await _units.UpdateAsync(cart => cart.Set(item).Remove(unit));
     }
 
     /// <summary>Returns the products in the cart and their quantities.</summary>
     public async Task<IEnumerable<KeyValuePair<string, int>>> Items()
     {
-        var units = await _units.Get();
+        var units = await _units.GetAsync();
         return units.Names(DataKind.Set).SelectMany(item => units.Set(item).Select(_ => item))
             .Concat(await _legacy.Items())
             .CountBy(static item => item).OrderBy(static item => item.Key, StringComparer.Ordinal);

@@ -8,16 +8,16 @@ namespace ShoppingCart;
 /// It has one line per unit; a removed line keeps its ID with a null item, as a tombstone. Nothing is added in this
 /// format any more, so these carts empty over time. Source: DeCandia et al., Dynamo (SOSP 2007), section 4.4.
 /// </remarks>
-public sealed class FormerCart(DynamoClient dynamo, string shopper)
+public sealed class FormerCart(IDynamoClient dynamo, string shopper)
 {
     public async Task<IEnumerable<string>> Items() =>
-        (await dynamo.Read<Content>("carts", shopper))?.Lines.Values.OfType<string>() ?? [];
+        (await dynamo.ReadAsync<Content>("carts", shopper))?.Lines.Values.OfType<string>() ?? [];
 
     /// <summary>Removes one unit of an item. Returns false if the cart has none.</summary>
     public async Task<bool> Remove(string item)
     {
         if (!(await Items()).Contains(item)) return false;
-        await dynamo.Update<Content>("carts", shopper, cart => cart?.Without(item));
+        await dynamo.UpdateAsync<Content>("carts", shopper, cart => cart?.Without(item));
         return true;
     }
 

@@ -2,28 +2,35 @@ using Dynamo.Client;
 
 namespace ShoppingCart;
 
-/// <summary>A purchase. It is written once and found through a secondary index on the shopper.</summary>
+/// <summary>A purchase. It is written once and found through a composite index on shopper and time.</summary>
 public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<string, int>[] Items)
 {
+    public const string Bucket = "orders", ByShopper = "shopper-placed";
+    public const int PageSize = 10;
+
     /// <summary>Places an order for the contents of a cart. Returns null if the cart is empty.</summary>
     /// <remarks>
     /// The order is written before the cart is emptied, so an interruption loses nothing. Two concurrent checkouts of
     /// one cart both succeed: an always-writable store cannot prevent that, so a real shop would confirm before
     /// shipping.
     /// </remarks>
-    public static async Task<Order?> Place(DynamoClient dynamo, string shopper)
+    public static async Task<Order?> Place(IDynamoClient dynamo, string shopper)
     {
         var cart = new Cart(dynamo, shopper);
         var order = new Order(shopper, DateTimeOffset.UtcNow, [.. await cart.Items()]);
         if (order.Items is []) return null;
-        await dynamo.Write("orders", $"{Guid.CreateVersion7()}", order);
+        await dynamo.WriteAsync(Bucket, $"{Guid.CreateVersion7()}", order);
         foreach (var (item, count) in order.Items)
             for (var i = 0; i < count; i++) await cart.Remove(item);
         return order;
     }
 
-    /// <summary>Returns a shopper's orders, newest first.</summary>
-    public static async Task<IEnumerable<Order>> Of(DynamoClient dynamo, string shopper) =>
-        await dynamo.Find<Order>("orders", "shopper", shopper).Select(static found => found.Value!)
-            .OrderByDescending(static order => order.Placed).ToListAsync();
+    /// <summary>Returns a page of a shopper's orders, newest first, optionally within a period.</summary>
+    public static Task<DynamoPage<DynamoEntry<Order>>> Page(
+        IDynamoClient dynamo, string shopper, string? continuation = null, DateTimeOffset? from = null,
+        DateTimeOffset? to = null, CancellationToken cancellationToken = default)
+    {
+        var query = new IndexQuery(ByShopper, shopper) { From = from, To = to, Descending = true };
+        return dynamo.FindPageAsync<Order>(Bucket, query, PageSize, continuation, cancellationToken);
+    }
 }

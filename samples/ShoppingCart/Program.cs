@@ -13,7 +13,7 @@ builder.Services.AddDynamoClient(
     builder.Configuration.GetSection("Dynamo"),
     options => (contacts is [] ? options : options with { Contacts = contacts })
         .Merge<FormerCart.Content>("carts", FormerCart.Content.Merge)
-        .Index<Order>("orders", "shopper", order => order.Shopper));
+        .Index<Order>(Order.Bucket, Order.ByShopper, order => new { order.Shopper, order.Placed }));
 builder.Services.AddDynamoDistributedCache();
 builder.Services.AddSession();
 builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToDynamo();
@@ -30,30 +30,45 @@ app.MapPrometheusScrapingEndpoint();
 app.MapGet("/name", static (HttpContext context) => context.Session.GetString("name") ?? "");
 app.MapPut("/name", static (string name, HttpContext context) => context.Session.SetString("name", name));
 
-app.MapGet("/cart", static (HttpContext context, DynamoClient dynamo) => CartOf(context, dynamo).Items());
-app.MapPost("/cart", static async (string item, HttpContext context, DynamoClient dynamo) =>
+app.MapGet("/cart", static (HttpContext context, IDynamoClient dynamo) => CartOf(context, dynamo).Items());
+app.MapPost("/cart", static async (string item, HttpContext context, IDynamoClient dynamo) =>
 {
     var cart = CartOf(context, dynamo);
     await cart.Add(item);
     return await cart.Items();
 });
-app.MapDelete("/cart", static async (string item, HttpContext context, DynamoClient dynamo) =>
+app.MapDelete("/cart", static async (string item, HttpContext context, IDynamoClient dynamo) =>
 {
     var cart = CartOf(context, dynamo);
     await cart.Remove(item);
     return await cart.Items();
 });
 
-// Checkout turns the cart into an order. Orders are queried by shopper.
-app.MapGet("/orders", static (HttpContext context, DynamoClient dynamo) => Order.Of(dynamo, NameOf(context)));
-app.MapPost("/orders", static async (HttpContext context, DynamoClient dynamo) =>
+// Checkout turns the cart into an order. Each page of orders has the continuation that requests the next one.
+app.MapGet("/orders", static async (
+    string? continuation, DateTimeOffset? from, DateTimeOffset? to, HttpContext context, IDynamoClient dynamo) =>
+{
+    try
+    {
+        return Results.Ok(await Order.Page(dynamo, NameOf(context), continuation, from, to, context.RequestAborted));
+    }
+    catch (ArgumentException invalid) when (invalid.ParamName == "continuation")
+    {
+        return Results.Problem(invalid.Message, statusCode: StatusCodes.Status400BadRequest);
+    }
+});
+app.MapPost("/orders", static async (HttpContext context, IDynamoClient dynamo) =>
 {
     await Order.Place(dynamo, NameOf(context));
-    return await Order.Of(dynamo, NameOf(context));
+    return await Order.Page(dynamo, NameOf(context));
 });
+
+// Start once with "--reindex true" to add orders that were stored without the index to it.
+if (app.Configuration.GetValue<bool>("reindex"))
+    Console.WriteLine(await app.Services.GetRequiredService<IDynamoClient>().ReindexAsync<Order>(Order.Bucket));
 app.Run();
 
-static Cart CartOf(HttpContext context, DynamoClient dynamo) => new(dynamo, NameOf(context));
+static Cart CartOf(HttpContext context, IDynamoClient dynamo) => new(dynamo, NameOf(context));
 
 static string NameOf(HttpContext context) =>
     context.Session.GetString("name") is { Length: > 0 } name ? name : "nobody";

@@ -55,12 +55,13 @@ public abstract partial class DataTypeStore
 
     /// <summary>Streams the index entries in a range, requesting each page only when it is needed.</summary>
     private protected async IAsyncEnumerable<IndexPlace> ScanIndex(
-        IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
+        IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken,
+        int pageSize = FindRequest.MaxPageSize)
     {
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var request = new FindRequest(range, FindRequest.MostOnPage);
+            var request = new FindRequest(range, pageSize);
             var outcome = await new Call(DefaultTimeout).Send(
                 time => Execute(request with { Timeout = time }, cancellationToken), null, static _ => false,
                 cancellationToken).ConfigureAwait(false);

@@ -74,7 +74,7 @@ public sealed class IndexingTests
 
         DateTime RandomTime() => new((long)(random.Next() % (ulong)(DateTime.MaxValue.Ticks - 100)), DateTimeKind.Utc);
 
-        static byte[] Term(DateTime time) => new IndexedField<DateTime>("t", TermKind.Time, static t => t).TermOf(time);
+        static byte[] Term(DateTime time) => new IndexedField("t", [TermKind.Time]).TermOf(time);
     }
 
     [Fact]

@@ -9,6 +9,10 @@ public sealed partial class DynamoClient
     // Well below the 64 requests at which nodes may shed load. It also bounds the values buffered for a slow consumer.
     private const int ReadAhead = 16;
 
+    // Returns the result for an index match, or null to skip the match.
+    private delegate Task<TItem?> MatchReader<TItem>(IndexPlace match, CancellationToken cancellationToken)
+        where TItem : class;
+
     /// <summary>Streams the objects that have a given term in a secondary index.</summary>
     /// <remarks>
     /// Objects are read on demand, several at a time, as by <see cref="Read{T}(Key,CancellationToken)"/>. Those that no
@@ -45,28 +49,39 @@ public sealed partial class DynamoClient
         ArgumentNullException.ThrowIfNull(field);
         ArgumentNullException.ThrowIfNull(from);
         ArgumentNullException.ThrowIfNull(to);
-        var indexed = _indexes.GetValueOrDefault(bucket)?.Find(field) ?? throw new InvalidOperationException(
-            $"{TypedBucket.Show(bucket)} has no index field '{field}'. Define it in the client's options with "
-            + $".Index<{typeof(T).Name}>({BucketArguments(bucket)}, \"{field}\", x => …).");
+        var indexed = FieldOf(bucket, field, typeof(T).Name);
+        if (indexed.IsComposite)
+            throw new ArgumentException($"'{field}' is a composite index. Query it with FindAsync.", nameof(field));
         var range = new IndexRange(bucket, indexed.StoredName, indexed.TermOf(from), indexed.TermOf(to));
-        return ReadMatches<T>(range, cancellationToken);
+        return ReadMatches<ReadItem<T>>(
+            token => ScanIndex(range, token), (match, token) => ReadMatch<T>(range, match, token), cancellationToken);
     }
 
-    private async IAsyncEnumerable<ReadItem<T>> ReadMatches<T>(
-        IndexRange range, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private IndexedField FieldOf(string bucket, string field, string typeName) =>
+        _indexes.GetValueOrDefault(bucket)?.Find(field) ?? throw new InvalidOperationException(
+            $"{TypedBucket.Show(bucket)} has no index field '{field}'. Define it in the client's options with "
+            + $".Index<{typeName}>({BucketArguments(bucket)}, \"{field}\", x => …).");
+
+    // Reads several matches at a time, and returns the results in the order of the matches.
+    private static async IAsyncEnumerable<TItem> ReadMatches<TItem>(
+        Func<CancellationToken, IAsyncEnumerable<IndexPlace>> scan, MatchReader<TItem> read,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+        where TItem : class
     {
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var matches = ScanIndex(range, abandoned.Token).GetAsyncEnumerator(CancellationToken.None);
-        var reading = new Queue<Task<ReadItem<T>?>>();
+        var matches = scan(abandoned.Token).GetAsyncEnumerator(CancellationToken.None);
+        var reading = new Queue<Task<TItem?>>();
         try
         {
             for (var hasMore = true; ;)
             {
                 while (hasMore && reading.Count < ReadAhead
                        && (hasMore = await matches.MoveNextAsync().ConfigureAwait(false)))
-                    reading.Enqueue(ReadMatch<T>(range, matches.Current, abandoned.Token));
+                    reading.Enqueue(read(matches.Current, abandoned.Token));
                 if (!reading.TryDequeue(out var next)) yield break;
-                if (await next.ConfigureAwait(false) is { } item) yield return item;
+                var item = await next.ConfigureAwait(false);
+                cancellationToken.ThrowIfCancellationRequested();
+                if (item is not null) yield return item;
             }
         }
         finally
@@ -77,24 +92,32 @@ public sealed partial class DynamoClient
         }
     }
 
-    // Returns null if the object no longer has the term.
     private async Task<ReadItem<T>?> ReadMatch<T>(
         IndexRange range, IndexPlace match, CancellationToken cancellationToken)
     {
         if (!Key.TryIn(range.Bucket, match.Name.Span, out var key)) return null;
         try
         {
-            var read = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken)
-                .ConfigureAwait(false);
-            if (ValueOf(read) is not { } value) return null;
-            if (read.Merged is not null) value = WithIndexTerms(key, value);
-            return IndexRows.Has(value, range.Field, match.Term.Span)
-                ? new ReadItem<T>(key, _format.Read<T>(key, value)) : null;
+            return await ReadIfMatching(key, range.Field, match, cancellationToken).ConfigureAwait(false) is { } read
+                ? new ReadItem<T>(key, _format.Read<T>(key, ValueOf(read)!))
+                : null;
         }
         catch (Exception fault) when (fault is DynamoException or FormatException)
         {
             return new ReadItem<T>(key, default, fault);
         }
+    }
+
+    // Returns null if the object is gone or no longer has the term. The terms are derived from the object again,
+    // because a client that does not declare the index keeps the old ones when it updates the object.
+    private async Task<ReadAnswer?> ReadIfMatching(
+        Key key, string field, IndexPlace match, CancellationToken cancellationToken)
+    {
+        var read = await ReadOrThrow(key, GetOptions.None, new Call(Timeout), cancellationToken).ConfigureAwait(false);
+        if (ValueOf(read) is not { } value) return null;
+        return IndexField.IsBuiltIn(field) || IndexRows.Has(WithIndexTerms(key, value), field, match.Term.Span)
+            ? read
+            : null;
     }
 
     // Serializes an object and adds its index terms.

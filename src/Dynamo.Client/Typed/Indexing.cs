@@ -1,9 +1,5 @@
-using System.Collections;
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Linq.Expressions;
-using System.Numerics;
-using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -17,9 +13,10 @@ public static class Indexing
     /// they are written again.
     /// <code>
     /// options.Index&lt;Order&gt;("orders", "customer", x => x.CustomerId)
-    /// await foreach (var order in client.Find&lt;Order&gt;("orders", "customer", id)) Console.WriteLine(order.Value);
+    /// options.Index&lt;Order&gt;("orders", "customer-placed", x => new { x.CustomerId, x.Placed })
     /// </code>
-    /// Terms are stored as follows, which matters for queries over HTTP:
+    /// An anonymous object defines a composite index, which is ordered by its first part, then its second, and so on.
+    /// See <see cref="IndexQuery"/> for queries. Other terms are stored as follows, which matters over HTTP:
     /// <code>
     ///   string, bool, enums           customer_bin   the string; true or false; the member's name
     ///   Guid                          customer_bin   0f8fad5b-d9cb-469f-a165-70867728950e
@@ -32,7 +29,7 @@ public static class Indexing
     /// <param name="options">The options.</param>
     /// <param name="bucket">The bucket. All of its indexes must be defined on the same type.</param>
     /// <param name="field">The case-insensitive name: ASCII letters, digits, <c>_</c>, <c>-</c> and <c>.</c>.</param>
-    /// <param name="terms">Selects an object's term or collection of terms; null for none.</param>
+    /// <param name="terms">Selects an object's term, collection of terms or composite term; null for none.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the term's type cannot be indexed.</exception>
     public static DynamoClientOptions Index<T>(
         this DynamoClientOptions options, string bucket, string field, Expression<Func<T, object?>> terms)
@@ -54,7 +51,7 @@ public static class Indexing
     /// <param name="type">The bucket type.</param>
     /// <param name="bucket">The bucket. All of its indexes must be defined on the same type.</param>
     /// <param name="field">The field's name.</param>
-    /// <param name="terms">Selects an object's term or collection of terms; null for none.</param>
+    /// <param name="terms">Selects an object's term, collection of terms or composite term; null for none.</param>
     public static DynamoClientOptions Index<T>(
         this DynamoClientOptions options, string type, string bucket, string field,
         Expression<Func<T, object?>> terms) =>
@@ -106,130 +103,5 @@ internal sealed class BucketIndex<T>(ImmutableList<IndexedField<T>> fields) : Bu
 
         foreach (var field in fields) value = value.WithIndex(field.StoredName, field.TermsOf(read));
         return value;
-    }
-}
-
-/// <summary>One index field of a bucket's objects.</summary>
-/// <param name="Name">The application's name for the field, in lower case.</param>
-/// <param name="Kind">The kind of its terms.</param>
-internal abstract record IndexedField(string Name, TermKind Kind)
-{
-    /// <summary>The stored name, which ends in <c>_bin</c> or <c>_int</c>.</summary>
-    public string StoredName { get; } =
-        Name.EndsWith(SuffixOf(Kind), StringComparison.Ordinal) ? Name : Name + SuffixOf(Kind);
-
-    /// <summary>Encodes a query term as it is stored in the index.</summary>
-    /// <exception cref="ArgumentException">The term's type does not match the field's.</exception>
-    public byte[] TermOf(object queryTerm)
-    {
-        if (Terms.KindOf(queryTerm.GetType()) == Kind
-            && IndexField.TryRead(StoredName, Encoding.UTF8.GetBytes(Terms.Write(queryTerm)), out var term)) return term;
-        throw new ArgumentException(
-            $"The field '{Name}' has {Terms.Describe(Kind)}, but {queryTerm} is of type {queryTerm.GetType().Name}.");
-    }
-
-    private static string SuffixOf(TermKind kind) => kind == TermKind.Text ? IndexField.OfTexts : IndexField.OfNumbers;
-}
-
-internal sealed record IndexedField<T>(string Name, TermKind Kind, Func<T, object?> Terms) : IndexedField(Name, Kind)
-{
-    /// <summary>Creates a field, or throws if its name or term type is invalid.</summary>
-    public static IndexedField<T> Of(string bucket, string name, Expression<Func<T, object?>> terms)
-    {
-        if (name.Length == 0 || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.'))
-            throw new ArgumentException($"'{name}' is not a valid index field name; use letters, digits, _, - and .");
-        var body = terms.Body;
-        while (body is UnaryExpression { NodeType: ExpressionType.Convert } boxed && boxed.Type == typeof(object))
-            body = boxed.Operand;
-        var kind = Client.Terms.KindOfTermOrCollection(body.Type);
-        return kind == TermKind.None
-            ? throw new ArgumentException(
-                $"The field '{name}' of {TypedBucket.Show(bucket)} has type {body.Type.Name}. Use a string, "
-                + "an integer or a timestamp, such as a price in cents: x => (long)(x.Price * 100).")
-            : new IndexedField<T>(name.ToLowerInvariant(), kind, terms.Compile());
-    }
-
-    /// <summary>Returns an object's terms as strings.</summary>
-    public IEnumerable<string> TermsOf(T item) => Terms(item) switch
-    {
-        null => [],
-        IEnumerable many and not string => many.OfType<object>().Select(Client.Terms.Write),
-        var one => [Client.Terms.Write(one)],
-    };
-}
-
-/// <summary>The kinds of index terms. Terms of different kinds are not comparable.</summary>
-internal enum TermKind
-{
-    /// <summary>A type that cannot be indexed.</summary>
-    None,
-
-    /// <summary>Strings, characters, enums, booleans and GUIDs.</summary>
-    Text,
-
-    /// <summary>Integers.</summary>
-    Number,
-
-    /// <summary>Timestamps.</summary>
-    Time,
-
-    /// <summary>Dates without a time.</summary>
-    Day,
-}
-
-/// <summary>Converts .NET values to index terms, in the formats that <see cref="Indexing"/> documents.</summary>
-internal static class Terms
-{
-    /// <summary>Returns the kind of a type, or of its elements if it is a collection.</summary>
-    public static TermKind KindOfTermOrCollection(Type type)
-    {
-        if (KindOf(type) is not TermKind.None and var kind) return kind;
-        var elements = type.GetInterfaces().Append(type)
-            .Where(static i => i.IsGenericType && i.GetGenericTypeDefinition() == typeof(IEnumerable<>))
-            .Select(static i => i.GetGenericArguments()[0]);
-        // A byte array is a string in an unknown encoding, not a collection of integers.
-        return elements.Where(static element => element != typeof(byte)).Select(KindOf)
-            .FirstOrDefault(static of => of != TermKind.None);
-    }
-
-    public static TermKind KindOf(Type type)
-    {
-        type = Nullable.GetUnderlyingType(type) ?? type;
-        if (type.IsEnum || type == typeof(string) || type == typeof(char) || type == typeof(Guid)
-            || type == typeof(bool)) return TermKind.Text;
-        if (type == typeof(DateTime) || type == typeof(DateTimeOffset)) return TermKind.Time;
-        if (type == typeof(DateOnly)) return TermKind.Day;
-        return Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.UInt64
-            || type == typeof(BigInteger) || type == typeof(Int128) || type == typeof(UInt128)
-            ? TermKind.Number : TermKind.None;
-    }
-
-    /// <summary>Formats a term as a string.</summary>
-    public static string Write(object term) => term switch
-    {
-        bool yes => yes ? "true" : "false",
-        DateTime time => Microseconds(time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time),
-        DateTimeOffset time => Microseconds(time.UtcDateTime),
-        DateOnly day => day.ToString("yyyyMMdd", CultureInfo.InvariantCulture),
-        Enum name => name.ToString(),
-        IFormattable other => other.ToString(null, CultureInfo.InvariantCulture),
-        _ => term.ToString() ?? "",
-    };
-
-    /// <summary>Returns a kind's name for use in an error message.</summary>
-    public static string Describe(TermKind kind) => kind switch
-    {
-        TermKind.Text => "strings",
-        TermKind.Number => "integers",
-        TermKind.Time => "timestamps",
-        _ => "dates",
-    };
-
-    // Rounds down to microseconds before subtracting the epoch, so that times before 1970 round the same way.
-    private static string Microseconds(DateTime utc)
-    {
-        const long TicksPerMicrosecond = TimeSpan.TicksPerMicrosecond;
-        return ((utc.Ticks / TicksPerMicrosecond) - (DateTime.UnixEpoch.Ticks / TicksPerMicrosecond))
-            .ToString(CultureInfo.InvariantCulture);
     }
 }

@@ -58,14 +58,15 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         await Order.Place(dynamo, "ann");
         await new Cart(dynamo, "bob").Add("eggs");
         await Order.Place(dynamo, "bob");
-        Assert.Equal(["honey", "bread"], (await Order.Of(dynamo, "ann")).Select(static order => order.Items[0].Key));
-        Assert.Equal("eggs", Assert.Single(await Order.Of(dynamo, "bob")).Items[0].Key);
-        Assert.Empty(await Order.Of(dynamo, "nobody"));
+        Assert.Equal(["honey", "bread"], (await Order.Page(dynamo, "ann")).Items.Select(static order => order.Value!.Items[0].Key));
+        Assert.Equal("eggs", Assert.Single((await Order.Page(dynamo, "bob")).Items).Value!.Items[0].Key);
+        Assert.Empty((await Order.Page(dynamo, "nobody")).Items);
     }
 
     private ServiceProvider Services() => nodes.Services(
         static _ => { },
-        static options => options.Merge<FormerCart.Content>("carts", FormerCart.Content.Merge).Index<Order>("orders", "shopper", order => order.Shopper));
+        static options => options.Merge<FormerCart.Content>("carts", FormerCart.Content.Merge)
+            .Index<Order>(Order.Bucket, Order.ByShopper, order => new { order.Shopper, order.Placed }));
 
     // Waits until every node has reported support for secondary indexes.
     private static async Task Ready(DynamoClient dynamo)
@@ -75,7 +76,7 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         {
             try
             {
-                Assert.Empty(await Order.Of(dynamo, "nobody"));
+                Assert.Empty((await Order.Page(dynamo, "nobody")).Items);
                 return;
             }
             catch (DynamoException fault) when (fault.Outcome is NotReady)
