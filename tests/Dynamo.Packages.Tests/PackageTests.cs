@@ -1,5 +1,7 @@
 using System.IO.Compression;
 using System.Net;
+using System.Text.Json;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Dynamo.Testing;
 
@@ -33,6 +35,32 @@ public sealed class PackageTests(PackageFixture outside)
         Assert.Equal("Healthy", await Send(HttpMethod.Get, "/health"));
         Assert.Contains("db_client_operation_duration_seconds_count", await Send(HttpMethod.Get, "/metrics"), StringComparison.Ordinal);
         Assert.Contains("A small shop", await Send(HttpMethod.Get, "/"), StringComparison.Ordinal);
+
+        // Twelve orders fill one page and start another, newest first.
+        for (var i = 0; i < 12; i++)
+        {
+            await Send(HttpMethod.Post, $"/cart?item=item{i}");
+            await Send(HttpMethod.Post, "/orders");
+        }
+
+        var first = await Orders("");
+        Assert.Equal(Enumerable.Range(2, 10).Reverse().Select(static i => $"item{i}"), first.Items);
+        var second = await Orders($"continuation={first.Continuation}");
+        Assert.Equal(["item1", "item0"], second.Items);
+        Assert.Null(second.Continuation);
+        Assert.Empty((await Orders("to=2020-01-01T00:00:00Z")).Items);
+        await Send(HttpMethod.Put, "/name?name=alic");
+        Assert.Empty((await Orders("")).Items);
+        using var foreign = await browser.GetAsync(new Uri($"/orders?continuation={first.Continuation}", UriKind.Relative));
+        Assert.Equal(HttpStatusCode.BadRequest, foreign.StatusCode);
+
+        async Task<(List<string?> Items, string? Continuation)> Orders(string query)
+        {
+            using var page = JsonDocument.Parse(await Send(HttpMethod.Get, $"/orders?{query}"));
+            var items = page.RootElement.GetProperty("items").EnumerateArray()
+                .Select(static order => order.GetProperty("value").GetProperty("items")[0].GetProperty("key").GetString());
+            return ([.. items], page.RootElement.GetProperty("continuation").GetString());
+        }
 
         async Task<bool> HasCarts()
         {
@@ -74,6 +102,41 @@ public sealed class PackageTests(PackageFixture outside)
             Assert.Equal("Apache-2.0", Assert.Single(elements["license"]));
             Assert.Contains("key-value", Assert.Single(elements["tags"]), StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public void Each_package_has_its_own_description_and_readme()
+    {
+        var descriptions = new HashSet<string>();
+        foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
+        {
+            using var package = ZipFile.OpenRead(file);
+            var (id, description) = (NuspecValue(package, "id"), NuspecValue(package, "description"));
+            Assert.Contains("Dynamo", description, StringComparison.Ordinal);
+            Assert.True(descriptions.Add(description), $"{id} has the description of another package.");
+            using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
+            Assert.Equal($"# {id}", readme.ReadLine());
+        }
+
+        Assert.NotEmpty(descriptions);
+    }
+
+    [Fact]
+    public void The_packages_page_lists_exactly_the_packed_packages()
+    {
+        var packed = new SortedSet<string>();
+        foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
+        {
+            using var package = ZipFile.OpenRead(file);
+            packed.Add(NuspecValue(package, "id"));
+        }
+
+        var page = File.ReadAllText(Path.Combine(PackageFixture.Checkout, "docs", "reference", "packages.md"));
+        Assert.Equal(packed, new SortedSet<string>(Regex.Matches(page, @"`(Dynamo\.[\w.]+)`").Select(static m => m.Groups[1].Value)));
+        var packable = Directory.GetDirectories(Path.Combine(PackageFixture.Checkout, "src"))
+            .SelectMany(static directory => Directory.GetFiles(directory, "*.csproj"))
+            .Where(static project => XDocument.Load(project).Descendants("IsPackable").Any(static e => e.Value == "true"));
+        Assert.Equal(packed, new SortedSet<string>(packable.Select(static project => Path.GetFileNameWithoutExtension(project))));
     }
 
     [Fact]
@@ -147,6 +210,9 @@ public sealed class PackageTests(PackageFixture outside)
         Assert.NotEmpty(needed);
         Assert.Empty(needed.Except(packed));
     }
+
+    private static string NuspecValue(ZipArchive package, string element) =>
+        ReadNuspec(package).Descendants().First(e => e.Name.LocalName == element).Value;
 
     private static XDocument ReadNuspec(ZipArchive package)
     {
