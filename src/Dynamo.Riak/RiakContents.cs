@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Unicode;
 using Dynamo.Riak.Messages;
 using Google.Protobuf;
 
@@ -21,6 +22,8 @@ internal static class RiakContents
             metadata.Add(name, Encoding.Latin1.GetString(pair.Value.Span));
         }
 
+        if (content.Indexes.FirstOrDefault(static pair => !Utf8.IsValid(pair.Key.Span)) is { } invalid)
+            return DynamoError.Invalid($"The index field name '{invalid.Key.ToStringUtf8()}' must be valid UTF-8.");
         foreach (var field in content.Indexes.GroupBy(static pair => pair.Key.ToStringUtf8().ToLowerInvariant()))
             if (metadata.AddIndex(field.Key, field.Select(static pair => pair.Value.ToByteArray())) is { } error) return error;
 

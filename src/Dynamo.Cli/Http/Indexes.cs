@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
@@ -60,7 +61,12 @@ internal static class Indexes
         var metadata = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var error = terms.GroupBy(static term => term.Field.ToLowerInvariant(), static term => Encoding.UTF8.GetBytes(term.Term))
             .Select(field => IndexText.SetTerms(metadata, field.Key, field)).FirstOrDefault(static e => e is not null);
-        headers = metadata.ToDictionary(static entry => entry.Key[EntryPrefix.Length..], static entry => entry.Value);
+        var fitsHeaderName = metadata.ToLookup(static entry => StoredHeader.IsToken(entry.Key.AsSpan(EntryPrefix.Length)));
+        var all = fitsHeaderName[true].ToDictionary(static entry => entry.Key[EntryPrefix.Length..], static entry => entry.Value);
+        var encoded = EncodedIndexHeader.Write(fitsHeaderName[false].SelectMany(static entry =>
+            IndexText.TermsOf(entry.Key, entry.Value, isLatin: false, out var field).Select(term => (field, term))));
+        if (encoded.Length > 0) all[EncodedIndexHeader.Name] = encoded;
+        headers = all;
         return error;
     }
 
@@ -70,10 +76,16 @@ internal static class Indexes
         var index = new SortedDictionary<string, IReadOnlyList<string>>(StringComparer.Ordinal);
         foreach (var (name, text) in headers)
         {
-            var terms = IndexText.TermsOf(EntryPrefix + name.ToLowerInvariant(), text, isLatin: false, out var field).Select(Encoding.UTF8.GetString).ToList();
-            if (terms.Count > 0) index[field] = [.. index.GetValueOrDefault(field, []), .. terms];
+            if (EncodedIndexHeader.HasName(name))
+                foreach (var (field, term) in EncodedIndexHeader.Read(text) ?? []) Add(field, term);
+            else
+                foreach (var term in IndexText.TermsOf(EntryPrefix + name.ToLowerInvariant(), text, false, out var field))
+                    Add(field, term);
         }
 
         return index;
+
+        void Add(string field, byte[] term) =>
+            index[field] = [.. index.GetValueOrDefault(field, []), Encoding.UTF8.GetString(term)];
     }
 }

@@ -9,7 +9,8 @@ namespace Dynamo.Http;
 ///   X-Riak-Index-name_bin: ann@x, bob@y             Riak's format: terms separated by ", "
 ///   X-Dynamo-Index-name_bin: Smith%2C%20John,Doe    extended format: each term percent-encoded
 /// </code>
-/// Responses use the extended header for terms that Riak's cannot represent, so that a round trip loses nothing.
+/// Responses use the extended header for terms that Riak's cannot represent, and
+/// <see cref="EncodedIndexHeader"/> for field names that neither can, so that a round trip loses nothing.
 /// </remarks>
 internal sealed class IndexHeader
 {
@@ -27,9 +28,10 @@ internal sealed class IndexHeader
     /// <summary>Collects the terms of one index header.</summary>
     public DynamoError? Read(string name, StringValues header)
     {
+        if (EncodedIndexHeader.HasName(name)) return ReadEncoded(header.ToString());
         var isRiakHeader = HasPrefix(name, RiakPrefix);
         var field = name[(isRiakHeader ? RiakPrefix : DynamoPrefix).Length..].ToLowerInvariant();
-        if (!_fields.TryGetValue(field, out var terms)) _fields.Add(field, terms = []);
+        var terms = TermsOf(field);
         foreach (var text in header)
         {
             if (isRiakHeader)
@@ -60,8 +62,15 @@ internal sealed class IndexHeader
     public static IEnumerable<(string Name, string Text)> Of(Value value)
     {
         var latin = StoredHeader.Latin(value);
+        List<(string Field, byte[] Term)>? encoded = null;
         foreach (var (name, text) in value.Metadata)
         {
+            if (NeedsEncoding(name, IndexText.Plain) || NeedsEncoding(name, IndexText.Exact))
+            {
+                foreach (var term in IndexText.TermsOf(name, text, latin.Contains(name), out var unusual))
+                    (encoded ??= []).Add((unusual, term));
+            }
+
             if (FieldOf(name, IndexText.Plain) is { } plain && !value.Metadata.ContainsKey(IndexText.Exact + plain))
                 yield return (RiakPrefix + plain, HeaderText.Write(text, latin.Contains(name)));
             if (FieldOf(name, IndexText.Exact) is not { } field) continue;
@@ -73,7 +82,27 @@ internal sealed class IndexHeader
             if (riakTerms.Count > 0) yield return (RiakPrefix + field, string.Join(IndexText.Separator, riakTerms));
             if (terms[false].Any()) yield return (DynamoPrefix + field, IndexText.WriteExact(terms[false]));
         }
+
+        if (encoded is not null) yield return (EncodedIndexHeader.Name, EncodedIndexHeader.Write(encoded));
     }
+
+    private DynamoError? ReadEncoded(string header)
+    {
+        if (EncodedIndexHeader.Read(HeaderText.Read(header)) is not { } pairs)
+        {
+            return DynamoError.Invalid(
+                $"{EncodedIndexHeader.Name} must be a comma-separated list of FIELD=TERM, both percent-encoded. "
+                + "A field name must be UTF-8.");
+        }
+
+        foreach (var (field, term) in pairs) TermsOf(field).Add(term);
+        return null;
+    }
+
+    private List<byte[]> TermsOf(string field) => _fields.TryGetValue(field, out var terms) ? terms : _fields[field] = [];
+
+    private static bool NeedsEncoding(string entry, string prefix) =>
+        HasPrefix(entry, prefix) && FieldOf(entry, prefix) is null;
 
     private static bool HasPrefix(string name, string prefix) =>
         name.Length > prefix.Length && name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);

@@ -26,6 +26,29 @@ public sealed class IndexTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_field_name_that_is_not_a_header_name_survives_a_round_trip_over_HTTP()
+    {
+        const string Header = "X-Dynamo-Index-Encoded";
+        await Put("k", [("größe_bin", Text("x")), ("read?_bin", ByteString.CopyFrom(0xFF))]);
+        using var http = new HttpClient { BaseAddress = new Uri($"{_cluster["node1"].Url}/buckets/b/keys/") };
+
+        using var read = await http.GetAsync(new Uri("k", UriKind.Relative));
+        using var body = new StringContent("v") { Headers = { { Header, read.Headers.GetValues(Header) } } };
+        using var written = await http.PutAsync(new Uri("copy", UriKind.Relative), body);
+
+        Assert.Equal(["copy", "k"], await Find("größe_bin", Text("x")));
+        Assert.Equal(["copy", "k"], await Find("read?_bin", ByteString.CopyFrom(0xFF)));
+    }
+
+    [Fact]
+    public void A_field_name_that_is_not_UTF8_is_rejected()
+    {
+        var content = new RpbContent { Indexes = { new RpbPair { Key = ByteString.CopyFrom([0xFF, .. "_bin"u8]) } } };
+
+        Assert.Contains("must be valid UTF-8", RiakContents.Read(content, out _)?.Message);
+    }
+
+    [Fact]
     public async Task A_term_may_contain_commas_and_arbitrary_bytes()
     {
         ByteString[] terms = [ByteString.Empty, Text(" \n"), Text("Doe"), Text("Smith, John"), Text("é"), ByteString.CopyFrom(0xFF, 0)];
