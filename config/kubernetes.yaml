@@ -1,6 +1,7 @@
 # A three-node cluster on Kubernetes with TLS and a token. The pods meet the restricted Pod Security Standard.
 #
-# Build the image (config/Dockerfile), set its name below, and create the secret. This certificate covers 16 pods, the
+# Build the image in a checkout of the source repository: docker build -f config/Dockerfile -t dynamo .
+# Then set its name below, and create the secret. This certificate covers 16 pods, the
 # client service and localhost:
 #
 #   dynamo certificates create --host dynamo-http $(printf -- '--host dynamo-%d.dynamo ' {0..15})

@@ -61,6 +61,9 @@ public sealed class DynamoHttp : IAsyncDisposable
     /// </summary>
     public string Url { get; private set; } = "";
 
+    /// <summary>The bound address as a URL. Unlike <see cref="Url"/>, it can be a wildcard such as 0.0.0.0.</summary>
+    internal string ListenUrl { get; private set; } = "";
+
     /// <summary>The bound port, which is the assigned one if port 0 was requested.</summary>
     public int Port { get; private set; }
 
@@ -108,6 +111,7 @@ public sealed class DynamoHttp : IAsyncDisposable
 
         var bound = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First());
         started.Port = bound.Port;
+        started.ListenUrl = $"{bound.Scheme}://{bound.Host}:{bound.Port}";
         started.Url = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)
             ? $"{bound.Scheme}://127.0.0.1:{bound.Port}"
             : $"{bound.Scheme}://{bound.Authority}";

@@ -46,6 +46,9 @@ public sealed class HostedNode : IAsyncDisposable
     /// <summary>The node's HTTP URL for local clients.</summary>
     public string Url => _http!.Url;
 
+    /// <summary>The address that the HTTP server is bound to, which can be a wildcard.</summary>
+    internal string ListenUrl => _http!.ListenUrl;
+
     /// <summary>The Riak Protocol Buffers port; 0 if it is disabled.</summary>
     public int RiakPort => _riak?.Port ?? 0;
 

@@ -30,7 +30,7 @@ try
     // Fail on a missing SQLite library before the data directory is touched.
     if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);
-    Print($"{self} listening on {node.Url} ({node.Actors.Address})");
+    Print($"{self} listening on {node.ListenUrl} ({node.Actors.Address})");
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
     return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");

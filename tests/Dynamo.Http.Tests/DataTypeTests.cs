@@ -227,6 +227,11 @@ public sealed class DataTypeTests : IAsyncLifetime
     [InlineData("maps", "{\"update\":{\"name\":\"Ann\"}}", 400, "\"name\" is not a valid field name")]
     [InlineData("maps", "{\"update\":{\"name_register\":5}}", 400, "Invalid operation on datatype 'register': 5")]
     [InlineData("maps", "{\"update\":{\"vip_flag\":\"on\"}}", 400, "Invalid operation on datatype 'flag': \"on\"")]
+    [InlineData("maps", """{"update":{"vip_flag":"ENABLE"}}""", 400,
+        """Invalid operation on datatype 'flag': "ENABLE". The field vip_flag takes "enable", "disable", true""")]
+    [InlineData("maps", """{"update":{"a_map":{"update":{"n_counter":"1200"}}}}""", 400,
+        """Invalid operation on datatype 'counter': "1200". The field a_map/n_counter takes a 64-bit integer""")]
+    [InlineData("maps", """{"update":{"tags_set":{"add":5}}}""", 400, "An element of the field tags_set must be")]
     [InlineData("maps", "{\"remove\":7}", 400, "7 is not a valid field name")]
     [InlineData("nope", "1", 404, "Unknown bucket type: nope")]
     public async Task An_invalid_update_is_rejected_with_a_message(string type, string body, int status, string expectedError)

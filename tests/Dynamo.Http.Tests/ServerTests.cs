@@ -65,12 +65,14 @@ public sealed class ServerTests
     [InlineData("localhost", "http://127.0.0.1:")]
     [InlineData("0.0.0.0", "http://127.0.0.1:")]
     [InlineData("*", "http://127.0.0.1:")]
-    public async Task The_reported_URL_is_reachable(string host, string prefix)
+    public async Task The_reported_URL_is_reachable_and_the_listen_URL_is_the_bound_address(string host, string prefix)
     {
         await using var http = await DynamoHttp.StartAsync(new FakeNode(), new HttpOptions { Host = host });
         Assert.StartsWith(prefix, http.Url);
         using var client = new HttpClient();
         Assert.Equal("OK", await client.GetStringAsync(http.Url + "/ping"));
+        var isWildcard = host is "*" or "0.0.0.0";
+        Assert.Matches($@"^http://{(isWildcard ? @"(0\.0\.0\.0|\[::\])" : @"127\.0\.0\.1")}:{http.Port}$", http.ListenUrl);
     }
 
     [Fact]

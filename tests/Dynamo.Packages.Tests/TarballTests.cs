@@ -19,7 +19,11 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
     {
         foreach (var file in (string[])["INSTALL.md", "LICENSE", "config/production.conf", "config/dynamo.env", "config/prometheus-alerts.yml", "docs/operations/security.md"])
             Assert.True(File.Exists(Path.Combine(_installed, file)), file);
-        Assert.Contains("](docs/operations/security.md)", await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md")), StringComparison.Ordinal);
+        var instructions = await File.ReadAllTextAsync(Path.Combine(_installed, "INSTALL.md"));
+        Assert.Contains("](docs/operations/security.md)", instructions, StringComparison.Ordinal);
+        var named = System.Text.RegularExpressions.Regex.Matches(instructions, @"\bconfig/[\w.-]*\w");
+        Assert.NotEmpty(named);
+        Assert.All(named, file => Assert.True(Path.Exists(Path.Combine(_installed, file.Value)), $"{file} is missing."));
 
         var port = FreePorts.NextRow(3);
         var (node, command) = (Link("dynamo-node"), Link("dynamo"));

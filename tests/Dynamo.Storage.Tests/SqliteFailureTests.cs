@@ -62,8 +62,12 @@ public sealed class SqliteFailureTests : IDisposable
         });
         engine.Store(Put(KeyOf(0), Stored(1)));
         _pragma = "PRAGMA query_only = ON";
-        Assert.Equal($"{_folder.Database} is read-only.", engine.Write(Put(KeyOf(1), Stored(1))).Error);
-        Assert.Equal($"{_folder.Database} is read-only.", engine.Error);
+        var error = engine.Write(Put(KeyOf(1), Stored(1))).Error;
+        Assert.StartsWith(
+            $"{_folder.Database} is read-only. The user {Environment.UserName} needs write access to "
+            + $"{Path.GetDirectoryName(_folder.Database)} and its files",
+            error);
+        Assert.Equal(error, engine.Error);
         Assert.Equal(StoreReadStatus.Found, engine.Read(P0, KeyOf(0)).Status);
         _pragma = "PRAGMA query_only = OFF";
         Assert.True(healed.Wait(WaitTimeout));

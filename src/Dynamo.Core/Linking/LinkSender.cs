@@ -58,7 +58,7 @@ internal sealed class LinkSender(INodeStore store, LinkPeers peers, long bytesPe
     /// <summary>A sentence fragment about a key that was rejected or keeps failing, or null if there is none.</summary>
     public string? Failure =>
         _keys.Values.FirstOrDefault(static key => key.Failures >= FailuresBeforeReport || key.IsRejected) is { } failed
-        ? $"a key of the bucket {TypedBucket.Show(failed.Target.Key.Bucket)}: {failed.Failure}" : null;
+        ? $"the key {TerminalText.Escape(failed.Target.Key.ToString())}: {failed.Failure}" : null;
 
     /// <summary>The time at which <see cref="Advance"/> must be called while the link is open.</summary>
     public Instant Deadline => Instant.Min(

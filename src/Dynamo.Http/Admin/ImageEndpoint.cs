@@ -19,7 +19,7 @@ internal static class ImageEndpoint
     {
         if (ctx.Request.ContentType != ImageWireFormat.ContentType)
         {
-            await HttpResponses.Text(ctx, 415, $"Content-Type must be {ImageWireFormat.ContentType}. Use 'dynamo backup --all'.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, $"Content-Type must be {ImageWireFormat.ContentType}. See 'dynamo backup --help'.").ConfigureAwait(false);
             return;
         }
 

@@ -97,7 +97,7 @@ internal static class VersionsEndpoint
     {
         if (ctx.Request.ContentType != VersionsWireFormat.ContentType)
         {
-            await HttpResponses.Text(ctx, 415, $"Content-Type must be {VersionsWireFormat.ContentType}. Use 'dynamo copy'.").ConfigureAwait(false);
+            await HttpResponses.Text(ctx, 415, $"Content-Type must be {VersionsWireFormat.ContentType}. See 'dynamo copy --help'.").ConfigureAwait(false);
             return null;
         }
 

@@ -30,8 +30,8 @@ internal static class DataOperationParser
         var delta = 0L;
         var hasContext = body.ValueKind == JsonValueKind.Object && body.TryGetProperty("context", out var context)
             && context is { ValueKind: JsonValueKind.String } && !context.ValueEquals("");
-        var error = kind != DataKind.Counter ? Apply(update, update.Root, body, hasContext)
-            : TryDelta(body, out delta) ? null : Invalid(kind, body);
+        var error = kind != DataKind.Counter ? Apply(update, update.Root, "", body, hasContext)
+            : TryDelta(body, out delta) ? null : Invalid(kind, "", body);
         operation = new DataOperation(kind, kind == DataKind.Counter ? null : update, delta);
         return error ?? CheckSize(update);
     }
@@ -62,12 +62,13 @@ internal static class DataOperationParser
         return null;
     }
 
-    private static DynamoError? Apply(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    // The field is the path as the client wrote it, such as home_map/city_register; "" for the top level.
+    private static DynamoError? Apply(DataUpdate target, DataPath path, string field, JsonElement json, bool hasContext)
     {
         switch (path.Kind)
         {
             case DataKind.Map:
-                return ApplyToMap(target, path, json, hasContext);
+                return ApplyToMap(target, path, field, json, hasContext);
             case DataKind.Counter when TryDelta(json, out var delta):
                 return IncrementField(target, path, delta);
             case DataKind.Register when Bytes(Assigned(json)) is { } bytes:
@@ -77,26 +78,27 @@ internal static class DataOperationParser
                 target.Switch(path, isOn);
                 return null;
             case DataKind.Set or DataKind.GrowOnlySet or DataKind.HyperLogLog:
-                return ApplyToSet(target, path, json, hasContext);
+                return ApplyToSet(target, path, field, json, hasContext);
             default:
-                return Invalid(path.Kind, json);
+                return Invalid(path.Kind, field, json);
         }
     }
 
     // An empty operation creates an empty set.
-    private static DynamoError? ApplyToSet(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    private static DynamoError? ApplyToSet(
+        DataUpdate target, DataPath path, string field, JsonElement json, bool hasContext)
     {
-        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
+        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, field, json);
         List<ElementChange> changes = [];
         foreach (var part in Parts(json))
         {
             var removes = part.Name is "remove" or "remove_all";
             if (removes ? path.Kind != DataKind.Set : part.Name is not ("add" or "add_all"))
-                return Invalid(path.Kind, json);
+                return Invalid(path.Kind, field, json);
             foreach (var element in Items(part.Value))
             {
                 if (Bytes(element) is not { } bytes)
-                    return DynamoError.Invalid($"An element must be a JSON string, but got {Truncate(element)}.");
+                    return DynamoError.Invalid($"An element{Of(field)} must be a JSON string, but got {Truncate(element)}.");
                 changes.Add(new ElementChange(bytes, removes));
             }
         }
@@ -107,9 +109,10 @@ internal static class DataOperationParser
     }
 
     // Removals apply before updates, regardless of their order in the request.
-    private static DynamoError? ApplyToMap(DataUpdate target, DataPath path, JsonElement json, bool hasContext)
+    private static DynamoError? ApplyToMap(
+        DataUpdate target, DataPath path, string field, JsonElement json, bool hasContext)
     {
-        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, json);
+        if (json.ValueKind != JsonValueKind.Object) return Invalid(path.Kind, field, json);
         var before = target.Count;
         foreach (var part in Parts(json).OrderBy(static part => part.Name == "remove" ? 0 : 1))
         {
@@ -124,14 +127,15 @@ internal static class DataOperationParser
             }
             else if (part is { Name: "update", Value.ValueKind: JsonValueKind.Object })
             {
-                foreach (var field in part.Value.EnumerateObject())
+                foreach (var member in part.Value.EnumerateObject())
                 {
-                    if (!TryField(path, field.Name, out var child)) return InvalidField($"\"{field.Name}\"");
-                    if (Apply(target, child, field.Value, hasContext) is { } error) return error;
+                    if (!TryField(path, member.Name, out var child)) return InvalidField($"\"{member.Name}\"");
+                    var childField = field.Length == 0 ? member.Name : $"{field}/{member.Name}";
+                    if (Apply(target, child, childField, member.Value, hasContext) is { } error) return error;
                 }
             }
             else
-                return DynamoError.Invalid($"Invalid operation on datatype 'map': \"{part.Name}\"");
+                return Invalid(DataKind.Map, field, $"\"{part.Name}\"");
         }
 
         if (target.Count == before) target.Create(path);
@@ -218,8 +222,25 @@ internal static class DataOperationParser
         return true;
     }
 
-    private static DynamoError Invalid(DataKind kind, JsonElement json) =>
-        DynamoError.Invalid($"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {Truncate(json)}");
+    private static DynamoError Invalid(DataKind kind, string field, JsonElement json) =>
+        Invalid(kind, field, Truncate(json));
+
+    // At the top level, the message is exactly Riak's.
+    private static DynamoError Invalid(DataKind kind, string field, string operation) => DynamoError.Invalid(
+        $"Invalid operation on datatype '{DataKinds.NameOf(kind)}': {operation}"
+        + (field.Length == 0 ? "" : $". The field {field} takes {AcceptedForms(kind)}."));
+
+    private static string AcceptedForms(DataKind kind) => kind switch
+    {
+        DataKind.Counter => """a 64-bit integer without quotes, {"increment":N} or {"decrement":N}""",
+        DataKind.Register => """a string or {"assign":"TEXT"}""",
+        DataKind.Flag => "\"enable\", \"disable\", true or false",
+        DataKind.Set => "an object with \"add\", \"add_all\", \"remove\" or \"remove_all\"",
+        DataKind.Map => """an object with "update":{FIELD:OPERATION} or "remove":[FIELD]""",
+        _ => "an object with \"add\" or \"add_all\"",
+    };
+
+    private static string Of(string field) => field.Length == 0 ? "" : $" of the field {field}";
 
     private static string Truncate(JsonElement raw)
     {

@@ -1,3 +1,4 @@
+using Dynamo.Core;
 using SQLitePCL;
 
 namespace Dynamo.Storage;
@@ -23,14 +24,24 @@ internal sealed class SqliteFailure(int code, string text) : Exception($"{text} 
     public string Describe(string path) => Primary switch
     {
         raw.SQLITE_FULL => $"The disk that holds {path} is full.",
-        raw.SQLITE_READONLY => $"{path} is read-only.",
+        raw.SQLITE_READONLY => $"{path} is read-only. {AccessAdvice(path)}",
         raw.SQLITE_BUSY or raw.SQLITE_LOCKED => $"{path} is locked by another program.",
         raw.SQLITE_IOERR => $"I/O error on the disk that holds {path}: {Message}.",
         raw.SQLITE_CORRUPT => $"{path} is damaged: {Message}.",
         raw.SQLITE_NOTADB => $"{path} is not a database, or its beginning is damaged.",
         raw.SQLITE_CANTOPEN => $"{path} cannot be opened: {Message}.",
-        raw.SQLITE_PERM or raw.SQLITE_AUTH => $"This process does not have permission to use {path}.",
+        raw.SQLITE_PERM or raw.SQLITE_AUTH => $"This process does not have permission to use {path}. {AccessAdvice(path)}",
         raw.SQLITE_NOMEM => "SQLite ran out of memory.",
         _ => $"An SQLite operation on {path} failed: {Message}.",
     };
+
+    // SQLite also creates files next to the database, so the directory matters as much as the file.
+    private static string AccessAdvice(string path)
+    {
+        var (user, directory) = (Environment.UserName, Path.GetDirectoryName(Path.GetFullPath(path))!);
+        var advice = $"The user {user} needs write access to {directory} and its files, on a writable file system.";
+        return OperatingSystem.IsWindows() || user.Length == 0 ? advice
+            : $"{advice} If another user owns them, run as root: "
+                + $"chown -R {TerminalText.ShellWord(user)} {TerminalText.ShellWord(directory)}";
+    }
 }
