@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Dynamo.Cli.Commands;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Dynamo.Platform;
 
 namespace Dynamo.Cli;
@@ -59,6 +60,36 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         Token(parse),
         PathOf(parse, _authorityFile, "CA_FILE") is { } file ? Authorities(file) : null,
         parse.GetValue(_insecure));
+
+    // Returns the global options that give another command the same access. They never contain a token.
+    private IEnumerable<string> AsArguments(ParseResult parse)
+    {
+        // A command reads the variables of the global options itself.
+        var isGlobal = prefix == "--";
+        if (parse.GetValue(_token) is not null) yield return "--token TOKEN";
+        else if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is not null)
+        {
+            if (!isGlobal) yield return $"--token \"${variables}TOKEN\"";
+        }
+        else if (FileOf(_tokenFile, "TOKEN_FILE") is { } tokenFile) yield return $"--token-file {tokenFile}";
+
+        if (FileOf(_authorityFile, "CA_FILE") is { } authorityFile) yield return $"--ca-file {authorityFile}";
+        if (parse.GetValue(_insecure)) yield return "--insecure";
+
+        string? FileOf(Option<FileInfo?> option, string variable) =>
+            (isGlobal ? parse.GetValue(option)?.FullName : PathOf(parse, option, variable)) is { } path
+                ? TerminalText.ShellWord(path)
+                : null;
+    }
+
+    /// <summary>Returns the start of a command line that reaches a node with the same access.</summary>
+    /// <param name="parse">The current command line.</param>
+    /// <param name="url">The node's address; null if it is the default.</param>
+    public string CommandPrefix(ParseResult parse, Uri? url)
+    {
+        string[] address = url is null ? [] : ["--url", TerminalText.ShellWord(UrlCredentials.Strip(url).AbsoluteUri.TrimEnd('/'))];
+        return string.Join(' ', ["dynamo", .. address, .. AsArguments(parse)]);
+    }
 
     private string? Token(ParseResult parse)
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Dynamo.Cli.Commands;
 using Dynamo.Platform;
@@ -24,6 +23,7 @@ internal static class CommandLine
           dynamo cluster status                         show the membership; see 'dynamo cluster --help' to change it
 
         Most commands send HTTP requests to the node at --url, which can be any node. 'dynamo COMMAND --help' has examples.
+        Put -- before arguments that start with a hyphen. Negative numbers do not need it.
 
         Exit codes:
           0  success
@@ -38,10 +38,9 @@ internal static class CommandLine
     public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal)
     {
         var parse = Parse(args, terminal);
-        if (parse.Errors.Count > 0 && parse.Action is ParseErrorAction)
+        if (UsageErrors.Of(parse, args) is { Count: > 0 } errors)
         {
-            foreach (var message in UsageErrors.Explain(parse))
-                await terminal.Error.WriteLineAsync(MaskPasswords(message, args));
+            foreach (var message in errors) await terminal.Error.WriteLineAsync(MaskPasswords(message, args));
             await terminal.Error.WriteLineAsync($"See '{UsageErrors.FullNameOf(parse.CommandResult)} --help'.");
             return ExitCode.Usage;
         }
@@ -78,16 +77,33 @@ internal static class CommandLine
     private static IEnumerable<string> OptionValues(ParseResult parse) => parse.CommandResult.Children
         .OfType<OptionResult>().SelectMany(static option => option.Tokens).Select(static token => token.Value);
 
-    // Keys may look like @file, /h or /?. Response files are therefore disabled, and /h and /? request help only
-    // if the command line is otherwise invalid.
-    private static ParseResult Parse(IReadOnlyList<string> args, Terminal terminal)
+    /// <summary>Parses a command line without running it.</summary>
+    public static ParseResult Parse(IReadOnlyList<string> args, Terminal terminal)
     {
-        var literal = new ParserConfiguration { ResponseFileTokenReplacer = null };
-        var parse = Root(terminal).Parse(args, literal);
-        return parse.Errors.Count > 0 && args is [.., "/h" or "/?"] ? Root(terminal).Parse([.. args.SkipLast(1), "--help"], literal) : parse;
+        var root = Root(terminal);
+        var parse = Parse(root, args);
+        // Keys may look like /h or /?, so these request help only if the command line is otherwise invalid.
+        return parse.Errors.Count > 0 && args is [.., "/h" or "/?"] ? Parse(root, [.. args.SkipLast(1), "--help"]) : parse;
     }
 
-    private static RootCommand Root(Terminal terminal)
+    /// <summary>Returns a command and all commands below it.</summary>
+    public static IEnumerable<Command> Tree(Command command) => command.Subcommands.SelectMany(Tree).Prepend(command);
+
+    // A command's validators read option values, which throws if one is missing or malformed. They therefore run in a
+    // second pass, once every value is known to convert.
+    private static ParseResult Parse(RootCommand root, IReadOnlyList<string> args)
+    {
+        // Arguments may look like response files (@name) or bundled options (-05, -hot).
+        var literal = new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false };
+        var validators = Tree(root).Select(static command => (command, command.Validators.ToList())).ToList();
+        foreach (var (command, _) in validators) command.Validators.Clear();
+        var parse = root.Parse(args, literal);
+        foreach (var (command, own) in validators) command.Validators.AddRange(own);
+        return parse.Errors.Count > 0 || parse.Action != parse.CommandResult.Command.Action ? parse : root.Parse(args, literal);
+    }
+
+    /// <summary>Builds the command tree.</summary>
+    public static RootCommand Root(Terminal terminal)
     {
         var root = new RootCommand(Summary);
         var session = new Session(terminal);

@@ -49,6 +49,10 @@ internal sealed class Session(Terminal terminal)
     /// <exception cref="CommandFailure">The token file or CA file cannot be used.</exception>
     public NodeAccess Access(ParseResult parse) => _access.Read(parse);
 
+    /// <summary>Returns the start of a command line that reaches the same node as the current one.</summary>
+    public string CommandPrefix(ParseResult parse) =>
+        _access.CommandPrefix(parse, parse.GetResult(Url) is { Implicit: false } ? parse.GetValue(Url) : null);
+
     /// <summary>Reads an option's HTTP address.</summary>
     public static Uri Address(ArgumentResult result) => Parse(Files.Trim(result.Tokens[0].Value), result);
 

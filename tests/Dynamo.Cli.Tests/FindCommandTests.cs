@@ -115,7 +115,7 @@ public sealed class FindCommandTests : IAsyncLifetime
         Assert.Equal((0, "a/b+c %\to01\n", ""), await Run("find", "orders", "name_bin", "", "b", "--regex", "b.c", "--terms", "--limit", "1"));
         Assert.Equal((0, "", ""), await Run("find", "orders", "name_bin", "nobody"));
         var (code, text, error) = await Run("find", "orders", "name_bin", "a", "b", "--regex", "(?=a)");
-        Assert.Equal((1, ""), (code, text));
+        Assert.Equal((2, ""), (code, text));
         Assert.Contains("lookaround", error, StringComparison.Ordinal);
 
         async Task<(int, string, string)> Run(params string[] args)

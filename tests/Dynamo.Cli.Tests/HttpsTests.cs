@@ -125,7 +125,9 @@ public sealed class HttpsTests : IDisposable
         (code, _, error) = await Run("--url", url, "--token", "wrong", "--insecure", "get", "b", "k");
         Assert.Equal(1, code);
         Assert.Contains("bearer token", error, StringComparison.Ordinal);
-        Assert.Equal(3, (await Run("--url", url.Replace("https", "http", StringComparison.Ordinal), "get", "b", "k")).Code);
+        (code, _, error) = await Run("--url", url.Replace("https", "http", StringComparison.Ordinal), "get", "b", "k");
+        Assert.Equal(3, code);
+        Assert.Contains($"If the node uses TLS, use {url}.", error, StringComparison.Ordinal);
         Assert.Equal(2, (await Run("--url", url, "--ca-file", _folder.File("none"), "get", "b", "k")).Code);
         Assert.Equal(2, (await Run("--url", url, "--ca-file", _folder.File("token"), "get", "b", "k")).Code);
         Assert.Equal(2, (await Run("--url", url, "--token-file", _folder.File("none"), "get", "b", "k")).Code);

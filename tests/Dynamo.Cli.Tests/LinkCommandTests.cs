@@ -51,6 +51,36 @@ public sealed class LinkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_commands_printed_for_missing_bucket_types_create_identical_types()
+    {
+        (EmbeddedCluster Cluster, string Type, string[] Properties)[] types =
+        [
+            (_local, "visitors", ["datatype=hll"]), (_remote, "tags", ["datatype=gset", "n_val=2"]),
+            (_local, "ann's sessions", ["ttl=20m", "r=1", "w=all", "notfound_ok=false"]), (_remote, "-x", ["ttl=1.5"]),
+        ];
+        foreach (var (cluster, type, properties) in types)
+        {
+            string[] prefix = ["--url", cluster["node1"].Url, "bucket-type"];
+            Assert.Equal("", (await ToolRun.Of([.. prefix, "create", "--", type, .. properties])).Error);
+            Assert.Equal("", (await ToolRun.Of([.. prefix, "activate", "--", type])).Error);
+        }
+
+        var advice = (await Run("link", "add", "fra", _remote["node1"].Url)).Error.TrimEnd().Split('\n');
+
+        Assert.Equal(types.Length, advice.Length);
+        foreach (var command in advice.SelectMany(static line => ShellLine.Commands(line.Split("with: ")[1])))
+        {
+            Assert.Contains("--url", command);
+            Assert.Equal("", (await ToolRun.Of(command)).Error);
+        }
+
+        Assert.Equal(
+            (await Run("bucket-type", "list", "--json")).Text,
+            (await ToolRun.Of("bucket-type", "list", "--json", "--url", _remote["node1"].Url)).Text);
+        Assert.Equal("", (await Run("link", "add", "fra", _remote["node1"].Url)).Error);
+    }
+
+    [Fact]
     public async Task Incompatible_clusters_are_rejected_without_changes()
     {
         await using var small = await Start("small", 8);
@@ -61,7 +91,8 @@ public sealed class LinkCommandTests : IAsyncLifetime
             Assert.Equal("", await _local["node1"].Port.SetProperties(name, BucketProperties.Standard));
         var run = await Run("link", "add", "fra", _remote["node1"].Url);
         Assert.Equal(
-            "The type kv is not active in fra: create it with n_val=3, allow_mult=true, last_write_wins=false, and activate it.\n"
+            $"The type kv is not active in fra. Create it in fra with: dynamo --url {_remote["node1"].Url} bucket-type create kv "
+            + $"n_val=3 allow_mult=true last_write_wins=false && dynamo --url {_remote["node1"].Url} bucket-type activate kv\n"
             + "The bucket sessions has the properties of its type here and n_val=3, allow_mult=true, last_write_wins=true in fra: make them the same.\n", run.Error);
         Assert.Equal(2, (await Run("link", "add", "a b", _remote["node1"].Url)).ExitCode);
         foreach (var cluster in (EmbeddedCluster[])[_local, _remote])

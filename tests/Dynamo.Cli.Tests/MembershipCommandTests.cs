@@ -40,7 +40,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         var run = await _node.Run(["cluster", .. args, "--by", "alice"]);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Equal("Staged; run 'dynamo cluster commit' to apply:\n  node4 does it\n", run.Text);
+        Assert.Equal($"Staged; run 'dynamo --url {_node.Url} cluster commit' to apply:\n  node4 does it\n", run.Text);
         Assert.Equal(body, _node.Requests.Single().Text);
         Assert.Equal("application/json; charset=utf-8", _node.Requests.Single().Headers.ContentType);
         Assert.Equal(response + "\n", (await _node.Run(["cluster", .. args, "--json"])).Text);
@@ -77,7 +77,7 @@ public sealed class MembershipCommandTests : IAsyncLifetime
         Assert.Matches(@"node1 +│ node4 +│ 1 +│ 4,567 +│ 1,234,567 ", run.Text);
         Assert.Matches(@"nobody +│ node1 +│ 3 +│ - +│ - ", run.Text);
         Assert.Contains("! node4 owns less than its share.\n! The ring will have 2 nodes, fewer than target_n_val, 3.\n", run.Text);
-        Assert.EndsWith("Commit this plan with: dynamo cluster commit --based-on 00000000000000ab\n", run.Text);
+        Assert.EndsWith($"Commit this plan with: dynamo --url {_node.Url} cluster commit --based-on 00000000000000ab\n", run.Text);
         var json = JsonDocument.Parse((await _node.Run("cluster", "plan", "--json")).Text).RootElement;
         Assert.Equal(102, json.GetProperty("partitions_moved").GetInt32());
     }

@@ -8,10 +8,11 @@ internal static class BucketsCommand
     {
         var command = new DocumentedCommand(
             "buckets", "List the buckets that have keys.", "Listing scans every partition, so avoid it in regular request paths.") { session.BucketType };
+        var listing = new Listing(session, command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var pages = node.Stream($"{node.BucketsPath}?buckets=stream", cancel);
-            var buckets = await Listing.Print(session, parse, pages, page => page.Buckets);
+            var buckets = await listing.Print(parse, pages, page => page.Buckets);
             if (buckets is not null) session.Terminal.Json(new { Buckets = buckets });
             return ExitCode.Success;
         });

@@ -141,7 +141,7 @@ internal static class ClusterPlanCommand
     private const string Details = """
         Lines that start with '!' are warnings; read them first.
 
-        The plan has an id. 'commit --based-on ID' commits exactly this plan, and is rejected if anything has changed.
+        The plan has an id. 'dynamo cluster commit --based-on ID' commits exactly this plan, and fails if anything has changed.
 
         Examples:
           dynamo cluster plan
@@ -156,7 +156,7 @@ internal static class ClusterPlanCommand
             const string path = ClusterCommand.Path + "/plan";
             var document = await node.Json(path, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(document);
-            else PlanOutput.Show(session.Terminal, node.Deserialize<PlanDocument>(document, path));
+            else PlanOutput.Show(session.Terminal, node.Deserialize<PlanDocument>(document, path), session.CommandPrefix(parse));
             return ExitCode.Success;
         });
         return command;
@@ -253,7 +253,7 @@ internal static class PlanOutput
     private const int MaxMoves = 24;
 
     /// <summary>Prints a plan's changes, nodes, transfers, placement violations, warnings and id.</summary>
-    public static void Show(Terminal terminal, PlanDocument plan)
+    public static void Show(Terminal terminal, PlanDocument plan, string commandPrefix)
     {
         if (plan.Changes.Count == 0)
         {
@@ -282,7 +282,7 @@ internal static class PlanOutput
         }
 
         Warn(terminal, plan);
-        terminal.Text.WriteLine($"Commit this plan with: dynamo cluster commit --based-on {plan.BasedOn}");
+        terminal.Text.WriteLine($"Commit this plan with: {commandPrefix} cluster commit --based-on {plan.BasedOn}");
     }
 
     /// <summary>Prints a summary of a committed plan.</summary>

@@ -48,7 +48,7 @@ internal static class ClusterStaging
     {
         var (node, by) = (Node("The member."), By());
         var command = new DocumentedCommand("leave", "Stage decommissioning a running member, which hands off its data.", $"""
-            Stop the node when the change is settled, not before. For a dead node use 'remove'.
+            Stop the node when the change is settled, not before. For a dead node use 'dynamo cluster remove NODE'.
 
             {NextSteps}
 
@@ -143,15 +143,15 @@ internal static class ClusterStaging
             change["by"] = parse.GetValue(by);
             var response = await node.Json(HttpMethod.Post, path, change, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(response);
-            else Show(session.Terminal, node.Deserialize<StagedDocument>(response, path).Staged);
+            else Show(session.Terminal, node.Deserialize<StagedDocument>(response, path).Staged, session.CommandPrefix(parse));
             return ExitCode.Success;
         });
         return command;
     }
 
-    private static void Show(Terminal terminal, IReadOnlyList<ChangeDocument> staged)
+    private static void Show(Terminal terminal, IReadOnlyList<ChangeDocument> staged, string commandPrefix)
     {
-        terminal.Text.WriteLine("Staged; run 'dynamo cluster commit' to apply:");
+        terminal.Text.WriteLine($"Staged; run '{commandPrefix} cluster commit' to apply:");
         foreach (var change in staged) terminal.Text.WriteLine($"  {change.Sentence}");
     }
 

@@ -20,7 +20,7 @@ internal sealed class CopyCommand
         Examples:
           dynamo copy --from http://riak:8098 --type sets --type maps
           dynamo copy --from http://old:8098 --to http://new:8098 --bucket carts --rate 500
-          dynamo copy --from /var/backups/shop --bucket carts    from the output of 'dynamo backup --all'
+          dynamo copy --from /var/backups/shop --bucket carts    from a backup of all nodes
           dynamo copy --from http://old:8098 --dry-run           count the keys
           dynamo copy --from http://old:8098 --deletes           the last run, after writes have stopped
           dynamo copy --from http://old:8098 --verify            compare the source with the target

@@ -10,19 +10,21 @@ internal static class DataCommands
 {
     /// <summary>Creates <c>dynamo set get</c> or <c>dynamo map get</c>.</summary>
     public static DocumentedCommand Get(
-        Session session, string kind, string summary, string details, Action<TextWriter, JsonNode?> show)
+        Session session, string kind, string summary, string details, Func<JsonNode?, IEnumerable<string>> lines)
     {
         var (bucket, key) = (KeyArguments.Bucket(), KeyArguments.Key());
         var contextFile = KeyArguments.ContextFile("Write the context to this file, for a later remove.");
         var command = new DocumentedCommand("get", summary, details) { bucket, key, contextFile };
         var options = RequestOptions.ForGet(command);
+        var listing = new Listing(session, command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var found = await node.Data(b, k, options.Query(parse, $"type={kind}"), cancel) ?? throw NotFound(b, k);
             if (parse.GetValue(contextFile) is { } file) Files.WriteText(file, $"{found["context"]}\n");
             if (session.WantsJson(parse)) session.Terminal.Json(found);
-            else show(session.Terminal.Text, found["value"]);
+            else
+                foreach (var line in lines(found["value"])) listing.Write(parse, line);
             return ExitCode.Success;
         });
         return command;

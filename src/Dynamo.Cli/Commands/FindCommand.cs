@@ -10,7 +10,7 @@ internal static class FindCommand
     private const string Summary = "Query a secondary index, and print the matching keys in term order.";
 
     private const string Details = """
-        Index terms are stored with 'dynamo put --index'. Fields that end with _bin hold strings, and those that end with
+        Index terms are stored by put's --index option. Fields that end with _bin hold strings, and those that end with
         _int hold integers. TERM is an exact match, and TERM TO is an inclusive range. A key is printed once for each
         matching term. The field $key indexes the keys themselves.
 
@@ -31,7 +31,7 @@ internal static class FindCommand
         var to = new Argument<string?>("TO") { Description = "The end of the range, inclusive.", Arity = ArgumentArity.ZeroOrOne };
         var terms = new Option<bool>("--terms") { Description = "Print the term and a tab before each key." };
         var limit = new Option<long?>("--limit") { Description = "Stop after this many matches.", HelpName = "N" };
-        var regex = new Option<string?>("--regex") { Description = "Keep only terms that match this regular expression (unanchored).", HelpName = "PATTERN" };
+        var regex = new Option<string?>("--regex") { Description = "Keep only terms that match this PCRE regular expression (unanchored).", HelpName = "PATTERN" };
         var command = new DocumentedCommand("find", Summary, Details) { bucket, field, from, to, terms, limit, regex };
         command.Validators.Add(result =>
         {
@@ -42,7 +42,10 @@ internal static class FindCommand
                     if (term is not null && !IndexField.TryRead(name, Encoding.UTF8.GetBytes(term), out _))
                         result.AddError($"'{term}' is not an integer, which {name} requires.");
             if (result.GetValue(limit) < 1) result.AddError("--limit must be 1 or more.");
+            if (result.GetValue(regex) is { } pattern && TermPattern.Compile(pattern, out _) is { } invalid)
+                result.AddError($"--regex: {invalid.Message}");
         });
+        var listing = new Listing(session, command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var query = new IndexQueryArguments(
@@ -52,7 +55,7 @@ internal static class FindCommand
             var found = node.Find(query, withTerms, cancel);
             if (session.WantsJson(parse)) session.Terminal.Json(await Document(query, withTerms, found));
             else
-                await foreach (var match in found) await session.Terminal.Text.WriteLineAsync(withTerms ? $"{match.Term}\t{match.Key}" : match.Key);
+                await foreach (var match in found) listing.Write(parse, withTerms ? [match.Term, match.Key] : [match.Key]);
             return ExitCode.Success;
         });
         return command;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -12,42 +11,22 @@ internal static class KeysCommand
 
         Examples:
           dynamo keys carts | wc -l
+          dynamo keys carts -0 | xargs -0 -n 1 dynamo get carts --
         """;
 
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
         var command = new DocumentedCommand("keys", Summary, Details) { bucket };
+        var listing = new Listing(session, command);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var name = parse.GetValue(bucket)!;
             var pages = node.Stream($"{node.BucketPath(name)}/keys?keys=stream", cancel);
-            var keys = await Listing.Print(session, parse, pages, page => page.Keys);
+            var keys = await listing.Print(parse, pages, page => page.Keys);
             if (keys is not null) session.Terminal.Json(new { Bucket = name, Keys = keys });
             return ExitCode.Success;
         });
         return command;
-    }
-}
-
-/// <summary>Prints a streamed list.</summary>
-internal static class Listing
-{
-    /// <summary>Prints names as they arrive and returns null. With <c>--json</c>, returns them instead.</summary>
-    public static async Task<List<string>?> Print(
-        Session session,
-        ParseResult parse,
-        IAsyncEnumerable<ListPage> pages,
-        Func<ListPage, IReadOnlyList<string>?> names)
-    {
-        var collected = session.WantsJson(parse) ? new List<string>() : null;
-        await foreach (var page in pages)
-        {
-            if (collected is not null) collected.AddRange(names(page) ?? []);
-            else
-                foreach (var name in names(page) ?? []) await session.Terminal.Text.WriteLineAsync(name);
-        }
-
-        return collected;
     }
 }

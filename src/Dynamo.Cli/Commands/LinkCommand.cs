@@ -99,7 +99,9 @@ internal static class LinkCommand
                 throw new CommandFailure(ExitCode.Failure, $"Both addresses belong to the cluster {localCluster.Name}, or both clusters were created with the same configuration and have the same id.");
             if (LinkCompatibility.CheckPartitions(localCluster.Partitions, linkName, remoteCluster.Partitions) is { } mismatch)
                 throw new CommandFailure(ExitCode.Failure, mismatch.Message);
-            if (LinkCompatibility.Differences(localCluster.Buckets, linkName, remoteCluster.Buckets).ToList() is { Count: > 0 } differences)
+            var localSide = await local.ReadSide(session.CommandPrefix(parse), cancel);
+            var remoteSide = await remote.ReadSide(remoteAccess.CommandPrefix(parse, parse.GetValue(address)), cancel);
+            if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
                 throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));

@@ -31,7 +31,7 @@ internal static class MapCommand
         {
             Change(session, "update", "FIELD=VALUE", "Update fields atomically.",
                 "The updates, or a JSON object in the format of the HTTP API.", FieldChanges.Update),
-            DataCommands.Get(session, "map", "Print the fields, one per line.", Details, Show),
+            DataCommands.Get(session, "map", "Print the fields, one per line.", Details, Lines),
             Change(session, "remove", "FIELD", "Remove fields and their contents.", "The fields to remove.",
                 FieldChanges.Remove),
             DataCommands.Delete(session, "map", Details),
@@ -64,9 +64,9 @@ internal static class MapCommand
         return command;
     }
 
-    private static void Show(TextWriter to, JsonNode? value) => Show(to, value as JsonObject ?? [], "");
+    private static IEnumerable<string> Lines(JsonNode? value) => Lines(value as JsonObject ?? [], "");
 
-    private static void Show(TextWriter to, JsonObject map, string indent)
+    private static IEnumerable<string> Lines(JsonObject map, string indent)
     {
         foreach (var (name, value) in map)
         {
@@ -76,8 +76,8 @@ internal static class MapCommand
                 JsonObject => "",
                 _ => $"{value}",
             };
-            to.WriteLine($"{indent}{name}: {shown}".TrimEnd());
-            if (value is JsonObject nested) Show(to, nested, indent + "  ");
+            yield return $"{indent}{name}: {shown}".TrimEnd(' ');
+            foreach (var line in Lines(value as JsonObject ?? [], indent + "  ")) yield return line;
         }
     }
 }

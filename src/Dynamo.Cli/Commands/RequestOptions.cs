@@ -1,4 +1,7 @@
 using System.CommandLine;
+using System.Globalization;
+using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -14,6 +17,11 @@ internal sealed class RequestOptions
         foreach (var (name, kind, description) in options)
         {
             var option = new Option<string?>(name) { Description = description, HelpName = kind };
+            option.Validators.Add(result =>
+            {
+                if (result.Tokens is [var token] && Expected(kind, Files.Trim(token.Value)) is { } expected)
+                    result.AddError($"{name} must be {expected}, but is '{token.Value}'.");
+            });
             command.Options.Add(option);
             _options.Add((name.TrimStart('-').Replace('-', '_'), option));
         }
@@ -67,4 +75,12 @@ internal sealed class RequestOptions
             .ToList();
         return parts.Count == 0 ? "" : "?" + string.Join('&', parts);
     }
+
+    // Returns the accepted forms if a value is malformed. The node checks ranges, which depend on the bucket.
+    private static string? Expected(string kind, string value) => kind switch
+    {
+        "SIZE" => QuorumSize.TryParse(value, out _) ? null : Sizes,
+        "BOOL" => OperationQuery.ReadFlag(value) is null ? "true or false" : null,
+        _ => ulong.TryParse(value, CultureInfo.InvariantCulture, out _) ? null : "a number of milliseconds",
+    };
 }

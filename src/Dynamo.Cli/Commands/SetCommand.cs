@@ -26,7 +26,7 @@ internal static class SetCommand
         {
             Change(session, "add", "Add elements."),
             Change(session, "remove", "Remove elements. Missing elements are ignored."),
-            DataCommands.Get(session, "set", "Print the elements, one per line.", Details, Show),
+            DataCommands.Get(session, "set", "Print the elements, one per line.", Details, Lines),
             Contains(session),
             DataCommands.Delete(session, "set", Details),
         };
@@ -78,8 +78,6 @@ internal static class SetCommand
     }
 
     // In a HyperLogLog bucket type, the value is a number instead of an array.
-    private static void Show(TextWriter to, JsonNode? value)
-    {
-        foreach (var line in value is JsonArray elements ? [.. elements] : new[] { value }) to.WriteLine($"{line}");
-    }
+    private static IEnumerable<string> Lines(JsonNode? value) =>
+        value is JsonArray elements ? elements.Select(static element => $"{element}") : [$"{value}"];
 }

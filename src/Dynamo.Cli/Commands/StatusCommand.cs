@@ -161,7 +161,7 @@ internal static class StatusActions
         foreach (var peer in rejected)
             actions.Add($"A process at {Text(peer["address"])} claims to be {Text(peer["name"])} and is rejected: {Text(peer["why"])}. Correct its settings, or stop it.");
         foreach (var name in unreachable.Except(rejected.Select(static r => Text(r["name"]))).Except(joining.Where(static row => row.IsMissing).Select(static row => row.Name)))
-            actions.Add($"{name} is unreachable. Restart it, or if it is permanently lost, run 'dynamo cluster replace {name} NEW' or 'remove {name}', then commit.");
+            actions.Add($"{name} is unreachable. Restart it, or if it is permanently lost, run 'dynamo cluster replace {name} NEW' or 'dynamo cluster remove {name}', then commit.");
         foreach (var (member, _, failure) in rows.Where(static r => r.Member.Reachable && r.Error is not null))
             actions.Add($"{member.Name} is reachable from the cluster but not from this machine: {failure} Check its HTTP port, token and log.");
         // Every node that detects clock skew reports the same message.

@@ -103,7 +103,8 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     }
 
     /// <summary>Formats a key's name for messages.</summary>
-    public string FormatKey(byte[] name) => $"{(Type == TypedBucket.Default ? Name : ToString())}/{KeyText.Of(name)}";
+    public string FormatKey(byte[] name) =>
+        TerminalText.Escape($"{(Type == TypedBucket.Default ? Name : ToString())}/{KeyText.Of(name)}");
 
     public override string ToString() => $"{Type}/{Name}";
 }

@@ -1,4 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Http;
 
@@ -98,6 +101,22 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         var cluster = await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel);
         var members = new MemberConnector(node, cluster.Self, cluster.Id, access);
         return [.. await Task.WhenAll(cluster.Members.Select(member => Barrier(members, member, method, cancel)))];
+    }
+
+    /// <summary>Reads the bucket types of a cluster that has been queried, to compare it with another one.</summary>
+    /// <param name="command">The start of a command line that reaches the cluster.</param>
+    /// <param name="cancel">Cancels the request.</param>
+    public async Task<LinkSide> ReadSide(string command, CancellationToken cancel)
+    {
+        var types = (await node.Json("/admin/types", cancel))["types"]!.AsArray();
+        return new LinkSide(Cluster.Buckets, PropertiesOf, command);
+
+        BucketProperties PropertiesOf(string name)
+        {
+            var type = JsonSerializer.SerializeToUtf8Bytes(types.FirstOrDefault(type => (string?)type!["name"] == name));
+            return PropertiesEndpoint.ParseUpdate(type, BucketProperties.Standard, out var properties) is null ? properties
+                : throw new CommandFailure(ExitCode.Failure, $"The properties of the bucket type {name} at {node.Url} cannot be read.");
+        }
     }
 
     /// <summary>Changes the link in this cluster.</summary>

@@ -305,11 +305,14 @@ internal sealed class NodeClient : IDisposable
             if (e.InnerException is AuthenticationException)
                 throw new CommandFailure(
                     ExitCode.Unreachable,
-                    $"The node at {_root} is not trusted: {e.InnerException.Message.TrimEnd('.')}. Specify its CA with --ca-file FILE.");
+                    $"The node at {_root} is not trusted: {e.InnerException.Message.TrimEnd('.')}. Specify its CA with --ca-file FILE."
+                    + $" If the port does not use TLS, use http{_root[Url.Scheme.Length..]}.");
             var reason = e.InnerException?.Message ?? e.Message;
-            throw new CommandFailure(
-                ExitCode.Unreachable,
-                $"No node responded at {_root} ({reason}). {Advice}");
+            // A TLS port accepts the connection, then closes it without an HTTP response.
+            var advice = Url.Scheme == Uri.UriSchemeHttp && !IsConnectFailure(e)
+                ? $"If the node uses TLS, use https{_root[Url.Scheme.Length..]}."
+                : Advice;
+            throw new CommandFailure(ExitCode.Unreachable, $"No node responded at {_root} ({reason}). {advice}");
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -321,6 +324,9 @@ internal sealed class NodeClient : IDisposable
                     : $"The node at {_root} did not respond within {_http.Timeout.TotalSeconds:0.#} seconds.");
         }
     }
+
+    private static bool IsConnectFailure(HttpRequestException failure) => failure.HttpRequestError
+        is HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError;
 
     private void VerifyIdentity(string? self, string? cluster)
     {

@@ -49,31 +49,34 @@ internal static class LinkCompatibility
 
     /// <summary>Returns an error about the first type or bucket that differs, if any does.</summary>
     public static DynamoError? CheckProperties(PropertyTable local, string name, PropertyTable remote) =>
-        !ReferenceEquals(local, remote) && Differences(Of(local), name, Of(remote)).FirstOrDefault() is { } first
+        !ReferenceEquals(local, remote)
+        && Differences(LinkSide.Of(local), name, LinkSide.Of(remote)).FirstOrDefault() is { } first
             ? new(ErrorCode.ClusterMismatch, first)
             : null;
 
-    /// <summary>Returns a message for each difference between two results of <see cref="Of"/>.</summary>
+    /// <summary>Returns a message for each difference between two clusters.</summary>
     /// <remarks>Types come first, because buckets inherit from them.</remarks>
-    public static IEnumerable<string> Differences(
-        IReadOnlyDictionary<string, string> local, string name, IReadOnlyDictionary<string, string> remote)
+    public static IEnumerable<string> Differences(LinkSide local, string name, LinkSide remote)
     {
-        foreach (var key in local.Keys.Union(remote.Keys).OrderBy(ScopeOf).ThenBy(static key => key, StringComparer.Ordinal))
+        var keys = local.Descriptions.Keys.Union(remote.Descriptions.Keys);
+        foreach (var key in keys.OrderBy(ScopeOf).ThenBy(static key => key, StringComparer.Ordinal))
         {
-            var (here, there) = (local.GetValueOrDefault(key), remote.GetValueOrDefault(key));
+            var (here, there) = (local.Descriptions.GetValueOrDefault(key), remote.Descriptions.GetValueOrDefault(key));
             if (here == there) continue;
             var isExcluded = here == NotReplicated || there == NotReplicated;
             if (ScopeOf(key) == Scope.Bucket || (here is not null && there is not null))
             {
                 // replicate=false cannot be reverted.
                 var advice = isExcluded ? "set replicate=false on both sides" : "make them the same";
-                yield return $"The {key} has {here ?? Inherited} here and {there ?? Inherited} in {name}: {advice}.";
+                yield return $"The {key} has {Display(here)} here and {Display(there)} in {name}: {advice}.";
             }
             // A type that is not replicated need not exist in the other cluster.
             else if (!isExcluded)
             {
-                var where = here is null ? "here" : $"in {name}";
-                yield return $"The {key} is not active {where}: create it with {here ?? there}, and activate it.";
+                var (where, lacking, having) = here is null ? ("here", local, remote) : ($"in {name}", remote, local);
+                var type = key[TypePrefix.Length..];
+                yield return $"The {key} is not active {where}. Create it {where} with: "
+                    + lacking.CreateTypeCommand(type, having.TypeProperties(type));
             }
         }
     }
@@ -93,6 +96,12 @@ internal static class LinkCompatibility
 
         return descriptions.ToImmutable();
     }
+
+    // Descriptions are hashed, so they keep the enum's name for a data type. Operators know it by another name.
+    private static string Display(string? description) =>
+        description?.Split("datatype=") is [var others, var name] && Enum.TryParse<DataKind>(name, out var kind)
+            ? $"{others}datatype={DataKinds.NameOf(kind)}"
+            : description ?? Inherited;
 
     private static Scope ScopeOf(string key) =>
         key.StartsWith(TypePrefix, StringComparison.Ordinal) ? Scope.Type : Scope.Bucket;
