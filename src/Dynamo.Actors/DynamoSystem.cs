@@ -199,6 +199,9 @@ public sealed partial class DynamoSystem
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeReading Reading() => _wiring.Telemetry.Read();
 
+    /// <inheritdoc cref="SummaryCollector"/>
+    internal SummaryCollector Summaries => _wiring.Summaries;
+
     /// <summary>Records the certificate that one of the node's listeners presents, for metrics and status.</summary>
     internal void ReportCertificate(CertificateExpiry certificate) => _wiring.Telemetry.ReportCertificate(certificate);
 

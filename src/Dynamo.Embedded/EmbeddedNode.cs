@@ -69,6 +69,7 @@ internal sealed class EmbeddedNode : IDisposable
         _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, options.Settings, entropy, _backup);
         Telemetry = new NodeTelemetry(
             self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
+        Summaries = new SummaryCollector(self, Telemetry.Summarize, (to, message) => network.Send(self, to, message));
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
         Post(now => _node.Start(now, _effects));
         // Messages queue in the inbox from now on, so nodes that are created together miss no initial messages.
@@ -78,6 +79,8 @@ internal sealed class EmbeddedNode : IDisposable
     public NodeId Self { get; }
 
     public NodeTelemetry Telemetry { get; }
+
+    public SummaryCollector Summaries { get; }
 
     public Ring Ring => _node.Ring;
 
@@ -103,7 +106,11 @@ internal sealed class EmbeddedNode : IDisposable
         _thread.Start();
     }
 
-    public void Deliver(NodeId from, Message message) => Post(now => _node.OnMessage(from, message, now, _effects));
+    public void Deliver(NodeId from, Message message)
+    {
+        if (message is SummaryGet or SummaryGetReply) Summaries.OnMessage(from, message);
+        else Post(now => _node.OnMessage(from, message, now, _effects));
+    }
 
     /// <summary>Queues a message from a node of the linked cluster.</summary>
     public void Deliver(ulong link, NodeId from, Message message) => Post(now => _node.OnMessage(link, from, message, now, _effects));

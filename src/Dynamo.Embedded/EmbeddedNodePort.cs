@@ -109,6 +109,11 @@ internal sealed class EmbeddedNodePort(
 
     public void ReportCertificate(CertificateExpiry certificate) => _node?.Telemetry.ReportCertificate(certificate);
 
+    public Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline) =>
+        _node is { View: { } view } node
+            ? node.Summaries.Collect(view, deadline)
+            : Task.FromResult<ImmutableArray<SummaryResult>>([]);
+
     public NodeReading Reading() =>
         _node is { } node ? node.Telemetry.Read() : throw new InvalidOperationException(Down().Reason);
 

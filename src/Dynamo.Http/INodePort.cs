@@ -66,6 +66,10 @@ public interface INodePort
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     NodeReading Reading();
 
+    /// <summary>Requests every member's summary, and waits for the responses until the deadline.</summary>
+    internal Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline) =>
+        Task.FromResult<ImmutableArray<SummaryResult>>([]);
+
     /// <summary>Records the certificate that a listener presents, so that <see cref="Reading"/> includes it.</summary>
     internal void ReportCertificate(CertificateExpiry certificate)
     {

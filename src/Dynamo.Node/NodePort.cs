@@ -94,6 +94,9 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
 
     public NodeReading Reading() => _node.Reading();
 
+    public Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline) =>
+        _node.Summaries.Collect(_node.View, deadline);
+
     public void ReportCertificate(CertificateExpiry certificate) => _node.ReportCertificate(certificate);
 
     public Task<LocalRecord?> Local(Key key) => Task.Run(() =>

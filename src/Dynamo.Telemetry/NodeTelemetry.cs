@@ -28,6 +28,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly NodeId _self;
     private readonly RequestTraces _traces;
     private readonly EventWatch _events;
+    private readonly TrafficHistory _traffic;
     private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
     private volatile int _requestsInFlight;
@@ -45,6 +46,7 @@ public sealed class NodeTelemetry : IDisposable
         (Cluster, Node) = (founding.ClusterName, self.Name);
         _traces = new RequestTraces(Cluster, Node, options.TraceKeys);
         _events = new EventWatch(Node, Say, options.Time);
+        _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
@@ -115,9 +117,10 @@ public sealed class NodeTelemetry : IDisposable
         lock (_eventsLock) _events.On(view);
     }
 
-    /// <summary>Polls the store's health and logs repeated events that are due. Call about once a second.</summary>
+    /// <summary>Samples traffic and store health, and logs repeated events that are due. Call every second.</summary>
     public void Look()
     {
+        _traffic.Advance();
         if (_options.Log is null) return;
         var error = _store.Error;
         lock (_eventsLock) _events.Check(error);
@@ -190,11 +193,25 @@ public sealed class NodeTelemetry : IDisposable
         }
     }
 
+    /// <summary>Returns the node's part of the cluster overview, or null if its store cannot be read.</summary>
+    internal NodeSummary? Summarize() => TryReadCached() is not { } reading ? null : new NodeSummary(
+        Build.Version, reading.Held.Records - reading.Held.Tombstones, reading.Store.DiskBytes, reading.Store.FreeBytes,
+        reading.Hints.Values.Sum(),
+        reading.Certificates.IsEmpty
+            ? null
+            : new Instant(reading.Certificates.Min(static c => c.NotAfter.ToUnixTimeMilliseconds()) * 1000),
+        _traffic.Read());
+
     /// <summary>Ends open activities and unregisters from the meter. Call before disposing the store.</summary>
     public void Dispose()
     {
         NodeMeter.Remove(this);
         _traces.Dispose();
+    }
+
+    private ImmutableArray<RequestTimes> ReadRequestTimes()
+    {
+        lock (_lock) return _counters.Requests.Took();
     }
 
     // The caller must hold _lock.
@@ -234,6 +251,6 @@ public sealed record TelemetryOptions
     /// <summary>Whether traces include keys as well as buckets. Off by default: keys may be personal data.</summary>
     public bool TraceKeys { get; init; }
 
-    /// <summary>The clock used to rate-limit log events.</summary>
+    /// <summary>The clock used to rate-limit log events and to sample the traffic history.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

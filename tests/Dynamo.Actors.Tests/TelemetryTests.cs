@@ -45,6 +45,35 @@ public sealed class TelemetryTests
     }
 
     [Fact]
+    public async Task Summaries_are_collected_over_the_peer_connections()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        await cluster.StartAll();
+        await LoopbackCluster.Until(() => cluster[1].View.SpokenLevel >= SummaryGet.Level, "the level is negotiated");
+        Assert.IsType<Stored>(await cluster[2].Execute(Put(Key.Of("b", "k"), "milk")));
+
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var results = await cluster[1].Summaries.Collect(cluster[1].View, deadline.Token);
+        Assert.Equal(
+            [("node1", 0), ("node2", 1), ("node3", 0)],
+            results.Select(static r => (r.Node.Name, (int)r.Summary!.Traffic.Sum(static t => t.Puts.Sum()))));
+    }
+
+    [Fact]
+    public async Task No_summary_is_requested_while_a_member_could_not_read_the_request()
+    {
+        await using var cluster = LoopbackCluster.Of(2);
+        await cluster.Start(1);
+        cluster.Settings = cluster.Settings with { FormatLevel = SummaryGet.Level - 1 };
+        await cluster.Start(2);
+        await cluster.UntilRunningNodesAreConnected();
+
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var results = await cluster[1].Summaries.Collect(cluster[1].View, deadline.Token);
+        Assert.Equal([SummaryState.Ok, SummaryState.Unsupported], results.Select(static result => result.State));
+    }
+
+    [Fact]
     public async Task Events_reach_akkas_log_with_their_names_and_fields()
     {
         await using var cluster = LoopbackCluster.Of(3);

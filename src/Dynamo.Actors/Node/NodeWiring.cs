@@ -19,6 +19,8 @@ internal sealed class NodeWiring : IMailboxes
         (Options, Store, Clock, Identity, _actors) = (options, store, clock, identity, actors);
         Telemetry = new NodeTelemetry(
             Self, Founding, "akka", store, new TelemetryOptions { Log = log, TraceKeys = options.TraceKeys });
+        Summaries = new SummaryCollector(
+            Self, Telemetry.Summarize, (to, message) => Actors.Peers.Tell(new Effect.Send(to, message)));
         State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
@@ -47,6 +49,8 @@ internal sealed class NodeWiring : IMailboxes
     public NodeClock Clock { get; }
 
     public NodeTelemetry Telemetry { get; }
+
+    public SummaryCollector Summaries { get; }
 
     public NodeIdentity Identity { get; }
 

@@ -39,4 +39,7 @@ public enum MessageRoom
 
     /// <summary>The change logs, and the watches that read them.</summary>
     Watch,
+
+    /// <summary>The node's telemetry, which the runtime hosts outside the state machines.</summary>
+    Telemetry,
 }

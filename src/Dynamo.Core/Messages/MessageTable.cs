@@ -63,6 +63,10 @@ internal static class MessageTable
         LeaseAsk m => new(Tag.LeaseAsk, 0, To.Replica, None, m.Partition),
         LeaseReply m => new(Tag.LeaseReply, 0, To.Replica, None, m.Partition),
 
+        // The cluster overview.
+        SummaryGet => new(Tag.SummaryGet, SummaryGet.Level, To.Telemetry),
+        SummaryGetReply => new(Tag.SummaryGetReply, SummaryGet.Level, To.Telemetry),
+
         // Tombstone reaping.
         ReapAsk { Stage: ReapStage.Idle } => new(Tag.ReapAsk, 0, To.Coordinator, CrossesLinks),
         ReapAsk { Stage: ReapStage.IdleSync } => new(Tag.ReapAsk, 0, To.Sync, CrossesLinks),

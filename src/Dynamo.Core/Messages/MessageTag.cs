@@ -58,6 +58,8 @@ internal enum MessageTag : byte
     DurabilityReply = 121,
     ChangesGet = 130,
     ChangesGetReply = 131,
+    SummaryGet = 150,
+    SummaryGetReply = 151,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>

@@ -101,6 +101,13 @@ public static partial class WireCodec
             case DurabilityReply m:
                 to.Text(m.UnsyncedSetting);
                 break;
+            case SummaryGet m:
+                Id(to, m.Id);
+                break;
+            case SummaryGetReply m:
+                Id(to, m.Id);
+                Summary(to, m.Summary);
+                break;
             case ClockAsk m:
                 Time(to, m.At);
                 break;
@@ -253,6 +260,8 @@ public static partial class WireCodec
             MessageTag.PropertyDigests => new PropertyDigests(from.Text(MaxClusterIdBytes), Hashes(ref from), from.Bool()),
             MessageTag.DurabilityQuery => new DurabilityQuery(),
             MessageTag.DurabilityReply => new DurabilityReply(from.Text(MaxReasonBytes)),
+            MessageTag.SummaryGet => new SummaryGet(Id(ref from)),
+            MessageTag.SummaryGetReply => new SummaryGetReply(Id(ref from), Summary(ref from)),
             MessageTag.ClockAsk => new ClockAsk(Time(ref from)),
             MessageTag.ClockIs => new ClockIs(Time(ref from), Time(ref from)),
             MessageTag.ListPage => new ListPage(

@@ -68,6 +68,9 @@ internal sealed class NodeMachines(
                 if (from == self || (message is not CoordinateWrite && View()?.Rings is not { TakesPart: false }))
                     to.SendToReplica(partition, from, message);
                 break;
+            case MessageRoom.Telemetry:
+                // No state machine handles these. A runtime with telemetry has already taken them.
+                break;
             case MessageRoom.Handoff:
                 to.Send(MachineKind.Rehoming, from, message);
                 if (from != self) to.Send(MachineKind.HintMailbox, from, message);

@@ -46,7 +46,8 @@ public class WireTagTests
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55"
             + " DurabilityQuery=120 DurabilityReply=121"
-            + " ChangesGet=130 ChangesGetReply=131",
+            + " ChangesGet=130 ChangesGetReply=131"
+            + " SummaryGet=150 SummaryGetReply=151",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30", Numbers<RequestTag>());

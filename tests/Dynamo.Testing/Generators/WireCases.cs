@@ -41,6 +41,12 @@ internal static class WireCases
         r => new PropertyDigests(Any.Text(r), Any.Many(r, 9, static x => x.Next()), r.Chance(0.5)),
         static _ => new DurabilityQuery(),
         r => new DurabilityReply(Any.Text(r)),
+        r => new SummaryGet(Any.Id(r)),
+        r => new SummaryGetReply(Any.Id(r), new NodeSummary(
+            Any.Text(r), r.Below(1 << 30), r.Below(1 << 30), r.Chance(0.5) ? r.Below(1 << 30) : null, r.Below(1000),
+            r.Chance(0.5) ? new Instant(r.Below(1 << 30)) : null,
+            Any.Many(r, 4, static x => new TrafficSample(
+                TimeSpan.FromTicks(x.Below(1 << 30)), Any.Many(x, 27, static y => (long)y.Below(1000)), [])))),
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),
