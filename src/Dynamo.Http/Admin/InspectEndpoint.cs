@@ -40,6 +40,8 @@ internal static class InspectEndpoint
             // Written as a string, because the sum can exceed JavaScript's integer precision.
             json.WriteString("counter", Counter.ValueOf(siblings)?.ToString(CultureInfo.InvariantCulture));
             json.WriteBoolean("last_write_wins", properties.IsLastWriteWins);
+            if (properties.Consistent) json.WriteBoolean("consistent", true);
+            if (properties.Ttl is { } ttl) json.WriteNumber("bucket_ttl", ttl.TotalSeconds);
             json.WriteStartArray("siblings");
             foreach (var sibling in siblings) RecordJson.Write(json, sibling, limit);
             json.WriteEndArray();

@@ -35,6 +35,7 @@ internal static class RecordJson
         json.WriteEndObject();
         json.WriteString("vtag", Vtag.Of(sibling.Dot));
         json.WriteNumber("timestamp", sibling.Timestamp);
+        if (sibling.ExpiresAt > 0) json.WriteNumber("expires_at", sibling.ExpiresAt);
         json.WriteBoolean("tombstone", sibling.IsTombstone);
         if (sibling.Value is { } value)
         {

@@ -1,31 +1,8 @@
-// The activity panels: traffic, hints, transfers, anti-entropy and storage.
+// The activity panels of this node: hints, transfers, anti-entropy and storage.
 import { $, announce, bar, h, show } from "./dom.js";
 import { post } from "./api.js";
-import { count, micros, plural, rate } from "./format.js";
-import { latencyChart, latest, minutes, rateChart, maxLatency, maxRate } from "./history.js";
+import { count, plural } from "./format.js";
 import { named } from "./palette.js";
-
-export function drawTraffic(now) {
-  const last = latest();
-  if (!last || last.gap) return;
-  traffic("gets", "get", last, now);
-  traffic("puts", "put", last, now);
-}
-
-function traffic(rateKey, latencyKey, last, now) {
-  const names = ["median", "95 %", "99 %"];
-  show($(rateKey),
-    h("dl", { class: "figures-row" },
-      figure("per second", rate(last[rateKey]), "rate"),
-      names.map((name, i) => figure(name, micros(last[latencyKey][i]), `p${i}`))),
-    h("p", { class: "axis" }, `latency, up to ${micros(maxLatency(latencyKey))}`),
-    latencyChart(latencyKey, now),
-    h("p", { class: "axis" }, `per second, up to ${count(maxRate(rateKey))}`),
-    rateChart(rateKey, now),
-    h("p", { class: "axis ends" }, h("span", null, `${minutes(now)} min ago`), h("span", null, "now")));
-}
-
-const figure = (name, value, key) => h("div", { class: `figure ${key}` }, h("dt", null, name), h("dd", null, value));
 
 let peakTransfers = 0;
 

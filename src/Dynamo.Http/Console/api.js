@@ -10,7 +10,7 @@ if (link.get("node")) targetHeaders["X-Dynamo-Node"] = link.get("node");
 if (link.get("cluster")) targetHeaders["X-Dynamo-Cluster"] = link.get("cluster");
 let pinnedNode = "";
 
-// Pins admin writes to the displayed node, in case a proxy routes them to a different one.
+// Pins admin writes to the displayed node, in case a proxy routes them to a different one. Any node can edit a key.
 export function pinNode(self) {
   pinnedNode = self;
 }
@@ -31,18 +31,21 @@ export const hasToken = () => token !== "";
 
 // An error response from the node, with its message.
 export class HttpError extends Error {
-  constructor(status, message) {
+  constructor(status, message, mayHaveApplied) {
     super(message);
     this.status = status;
+    this.mayHaveApplied = mayHaveApplied;
   }
 }
 
-// The node did not respond.
-class NetworkError extends Error {}
+// The node did not respond, but it may have received the request.
+class NetworkError extends Error {
+  mayHaveApplied = true;
+}
 
 export async function request(path, { method = "GET", headers = {}, body } = {}) {
   const allHeaders = { Accept: "application/json", ...targetHeaders, ...headers };
-  if (pinnedNode && method !== "GET" && path.startsWith("/admin/")) allHeaders["X-Dynamo-Node"] = pinnedNode;
+  if (pinnedNode && method !== "GET" && path.startsWith("/admin/") && !path.startsWith("/admin/edit/")) allHeaders["X-Dynamo-Node"] = pinnedNode;
   if (token) allHeaders.Authorization = `Bearer ${token}`;
   let response;
   let text;
@@ -56,7 +59,10 @@ export async function request(path, { method = "GET", headers = {}, body } = {})
   }
   // Offer to enter a token with more permissions.
   if (response.status === 403 && hasToken()) document.dispatchEvent(new Event("denied"));
-  if (!response.ok) throw new HttpError(response.status, text.trim() || `HTTP status ${response.status}.`);
+  if (!response.ok) {
+    const mayHaveApplied = response.headers.get("X-Dynamo-Outcome") === "unknown";
+    throw new HttpError(response.status, text.trim() || `HTTP status ${response.status}.`, mayHaveApplied);
+  }
   return text && response.headers.get("Content-Type")?.startsWith("application/json") ? JSON.parse(text) : null;
 }
 
@@ -65,6 +71,3 @@ export const post = (path, body) => request(path, {
   headers: body === undefined ? {} : { "Content-Type": "application/json" },
   body: body === undefined ? undefined : JSON.stringify(body),
 });
-
-// fetch() treats header values as bytes, and the node expects UTF-8.
-export const headerText = (text) => String.fromCharCode(...new TextEncoder().encode(text.replace(/[\u0000-\u001f]/g, " ")));

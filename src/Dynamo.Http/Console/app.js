@@ -1,21 +1,26 @@
 // The entry point: polls the node every two seconds while the page is visible, and routes between views.
 import { $, h, show } from "./dom.js";
 import { HttpError, request, dropToken, hasToken, saveToken, pinNode } from "./api.js";
-import { drawConvergence, drawLocalNode, drawTraffic } from "./activity.js";
+import { drawConvergence, drawLocalNode } from "./activity.js";
+import { drawAvailability } from "./availability.js";
+import { openBuckets } from "./buckets.js";
 import { listenForFinds, openFind } from "./find.js";
 import { clock, plural } from "./format.js";
-import { recordSample } from "./history.js";
 import { setCluster, listenForKeys, openKey } from "./keys.js";
 import { drawLink, addLinkBanner } from "./link.js";
 import { drawMembership, listenForChanges } from "./membership.js";
 import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
+import { drawTraffic } from "./traffic.js";
 import { drawTypes, listenForTypes } from "./types.js";
 
 const POLL_MS = 2000;
 const views = ["ring", "keys", "types", "membership"];
-const state = { cluster: null, link: null, ring: null, ringKey: "", lastResponseAt: null, error: "", polling: null, timer: 0, opened: false };
+const state = {
+  cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false,
+  lastResponseAt: null, error: "", polling: null, timer: 0, opened: false,
+};
 
 function poll() {
   state.polling ??= pollOnce().finally(() => { state.polling = null; });
@@ -33,6 +38,7 @@ async function pollOnce() {
     state.link = linked?.link;
     state.error = "";
     draw(cluster, node, stats, repair);
+    refreshOverview();
   } catch (error) {
     if (error instanceof HttpError && error.status === 401) return askForToken(error);
     state.error = error.message;
@@ -47,6 +53,17 @@ function schedulePoll() {
   if (!document.hidden && !$("token-dialog").open) state.timer = setTimeout(poll, POLL_MS);
 }
 
+// The overview queries every node, so it is fetched only while it is visible, and a slow node delays nothing else.
+async function refreshOverview() {
+  if ($("view-ring").hidden || state.isFetchingOverview) return;
+  state.isFetchingOverview = true;
+  state.overview = await request("/admin/overview").catch(() => null);
+  state.isFetchingOverview = false;
+  drawNodes(state.cluster, state.overview);
+  if (state.overview) drawTraffic(state.overview);
+  else for (const kind of ["gets", "puts"]) $(`scope-${kind}`).textContent = "could not be refreshed";
+}
+
 // The ring is large, so fetch it only when the membership has changed.
 async function refreshRing(cluster) {
   const { membership } = cluster;
@@ -59,12 +76,10 @@ async function refreshRing(cluster) {
 }
 
 function draw(cluster, node, stats, repair) {
-  const now = Date.now();
   state.cluster = cluster;
   state.node = node;
   pinNode(cluster.self);
   setCluster(cluster);
-  recordSample(stats, now);
   document.title = `${cluster.self} – Dynamo console`;
   $("node-name").textContent = cluster.self;
   $("cluster-name").textContent = `cluster ${cluster.name}`;
@@ -73,8 +88,8 @@ function draw(cluster, node, stats, repair) {
   const down = new Set(all.filter((row) => !row.reachable).map((row) => row.name));
   const headline = `${reachable} of ${all.length} nodes reachable`;
   drawRing(state.ring, state.ringKey, down, headline);
-  drawNodes(cluster);
-  drawTraffic(now);
+  drawAvailability(state.ring, down);
+  drawNodes(cluster, state.overview);
   drawConvergence(cluster, node, stats, repair, poll);
   drawLocalNode(node, stats);
   drawMembership(cluster);
@@ -141,8 +156,11 @@ $("token-dialog").onclose = () => poll();
 document.addEventListener("denied", () => { $("other-token").hidden = false; });
 $("other-token").onclick = () => { $("token-wrong").textContent = ""; openDialog(); };
 
-function route() {
-  const [address, type] = location.hash.slice(1).split("?type=");
+// event is undefined unless the user has navigated.
+function route(event) {
+  const [address, query = ""] = location.hash.slice(1).split(/\?(?=type=|prefix=)/);
+  // The values stay percent-encoded.
+  const { type = "", prefix = "" } = Object.fromEntries(query.split("&").map((pair) => pair.split("=")));
   const [view, bucket, key] = address.split("/");
   const current = view === "find" ? "keys" : views.includes(view) ? view : "ring";
   for (const name of views) {
@@ -152,9 +170,12 @@ function route() {
     else link.removeAttribute("aria-current");
   }
   // Wait for the first response, which reveals whether a token is required.
-  if (view === "find" && state.opened) openFind(address.split("/").slice(1), type);
-  else if (current === "keys" && state.opened) openKey(bucket, key, type);
-  if (current === "types" && state.opened) poll();
+  if (!state.opened) return;
+  if (view === "find" && bucket) openFind(address.split("/").slice(1), type, prefix);
+  else if (current === "keys" && key !== undefined) openKey(bucket, key, type);
+  else if (current === "keys" && (event || !$("key-result").hasChildNodes())) openBuckets(type);
+  else if (current === "types") poll();
+  else if (current === "ring") refreshOverview();
 }
 
 window.addEventListener("hashchange", route);

@@ -2,7 +2,7 @@
 import { $, announce, h } from "./dom.js";
 import { HttpError, request, post } from "./api.js";
 import { count, plural } from "./format.js";
-import { deleteButton } from "./siblings.js";
+import { deleteButton } from "./editor.js";
 
 // The maximum number of set elements to display. The rest can still be added and removed.
 const MAX_ELEMENTS = 200;

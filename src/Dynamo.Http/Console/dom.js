@@ -29,6 +29,17 @@ function fill(element, properties, children) {
 export const bar = (value, max) => s("svg", { class: "bar", viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
   s("rect", { class: "rail", width: 100, height: 6 }), s("rect", { class: "filled", width: (100 * value / Math.max(1, max)).toFixed(1), height: 6 }));
 
+// A table whose rows become cards on a narrow screen. A column is { title, cell, class } or false; the first one names
+// the row.
+export function table(className, allColumns, rows, rowProperties) {
+  const columns = allColumns.filter(Boolean);
+  return h("table", { class: `stacked ${className}` },
+    h("thead", null, h("tr", null, columns.map((column) => h("th", { scope: "col", class: column.class }, column.title)))),
+    h("tbody", null, rows.map((row) => h("tr", rowProperties(row), columns.map((column, i) => (i === 0
+      ? h("th", { scope: "row" }, column.cell(row))
+      : h("td", { class: column.class, "data-title": column.title }, column.cell(row))))))));
+}
+
 // Only the latest lookup may render. Returns a function that reports whether this one is still the latest.
 let lastLookup = 0;
 export function startLookup() {
@@ -66,7 +77,7 @@ function attributes(now, next) {
   for (const { name } of [...now.attributes])
     if (!next.hasAttribute(name) && !(now.nodeName === "DETAILS" && name === "open")) now.removeAttribute(name);
   for (const { name, value } of next.attributes) if (now.getAttribute(name) !== value) now.setAttribute(name, value);
-  for (const event of ["onclick", "onpointerenter", "onpointerleave", "onfocus", "onblur"]) now[event] = next[event];
+  for (const event of ["onclick", "onsubmit", "onpointerenter", "onpointerleave", "onfocus", "onblur"]) now[event] = next[event];
 }
 
 // Announces a message to screen readers.

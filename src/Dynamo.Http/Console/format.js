@@ -27,6 +27,13 @@ export const clock = (date) => date.toLocaleTimeString("en-GB");
 
 export const moment = (microseconds) => new Date(microseconds / 1000).toISOString().replace("T", " ").replace("Z", " UTC");
 
+export function duration(seconds) {
+  const [size, unit] = [[86400, "day"], [3600, "hour"], [60, "minute"]].find(([length]) => seconds >= 2 * length) ?? [1, "second"];
+  return plural(Math.round(seconds / size), unit);
+}
+
+export const timeLeft = (microseconds) => duration(Math.max(0, microseconds / 1e6 - Date.now() / 1000));
+
 export function fromBase64(text) {
   return Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
 }

@@ -2,10 +2,12 @@
 import { $, announce, h, show, startLookup } from "./dom.js";
 import { HttpError, request } from "./api.js";
 import { createForms, dataParts, describe, isData, readData } from "./datatypes.js";
+import { editor } from "./editor.js";
+import { findAddress } from "./find.js";
 import { count, decodeName, encodeName, plural } from "./format.js";
 import { consoleLink } from "./nodes.js";
 import { named, swatch } from "./palette.js";
-import { editor, siblingCards, versionFacts } from "./siblings.js";
+import { siblingCards, versionFacts } from "./siblings.js";
 
 let shown = null;
 let cluster = null;
@@ -27,8 +29,7 @@ export function listenForKeys() {
 }
 
 // Opens the key from the URL fragment: #keys/bucket/key[?type=type], percent-encoded.
-export function openKey(bucket, key, type = "") {
-  if (bucket === undefined || key === undefined) return;
+export function openKey(bucket, key, type) {
   const name = decodeName(key);
   $("bucket").value = decodeName(bucket).text;
   $("key").value = name.text;
@@ -90,32 +91,38 @@ function draw() {
   const isEmpty = !isData(data) && seen.siblings?.length === 0;
   const parts = [
     h("section", { class: "card", "aria-labelledby": "head-where" },
-      h("h3", { id: "head-where" }, "Placement"), placement(list)),
+      h("h3", { id: "head-where" }, "Placement"), placement(list, seen.consistent)),
     isData(data) && h("section", { class: "card", "aria-labelledby": "head-data" },
       h("h3", { id: "head-data", tabindex: -1 }, "Contents"), dataParts(target)),
     hasValue && h("section", { class: "card", "aria-labelledby": "head-versions" },
       h("h3", { id: "head-versions", tabindex: -1 }, "Read result"), versions(seen),
-      isEmpty && createForms(target)),
+      isEmpty && !seen.consistent && createForms(target)),
     hasValue && h("section", { class: "card", "aria-labelledby": "head-local" },
       h("h3", { id: "head-local" }, `Local copy on ${cluster?.self ?? "this node"}`), localCopy(local)),
   ];
   const box = $("key-result");
   const hadFocus = box.contains(document.activeElement);
-  box.replaceChildren(h("div", { class: "key-parts" }, parts));
+  const [bucket] = shown.names.split("/");
+  box.replaceChildren(
+    h("p", { class: "crumbs" }, h("a", { href: `#keys${shown.type && `?type=${shown.type}`}` }, "Buckets"), " / ",
+      h("a", { href: findAddress(bucket, "", "", "", shown.type) }, decodeName(bucket).text), " / ", list.key),
+    h("div", { class: "key-parts" }, parts));
   // The focused element was replaced, so move keyboard focus to the updated section.
   if (hadFocus) ($("head-data") ?? $("head-versions")).focus();
 }
 
-function placement(list) {
+function placement(list, isConsistent) {
+  const fallbacks = isConsistent ? [] : list.fallbacks;
   const nodes = [...list.primaries.map((x, i) => ({ ...x, role: i === 0 ? "first owner" : "owner" })),
-    ...list.fallbacks.map((x) => ({ ...x, role: "fallback" }))];
+    ...fallbacks.map((x) => ({ ...x, role: "fallback" }))];
   return [
     h("p", null, h("b", null, `Partition ${count(list.partition)}`), `, kept by ${plural(list.primaries.length, "owner")} (n_val ${list.n_val}).`),
     h("ol", { class: "chain", "aria-label": "Preference list" }, nodes.map((x) => h("li", {
       class: `${x.role === "fallback" ? "fallback" : "owner"}${x.reachable ? "" : " away"}`,
     }, swatch(x.node), h("b", null, x.node), h("small", null, x.role),
     h("small", { class: x.reachable ? "" : "wrong" }, x.reachable ? "reachable" : "unreachable"), remoteLink(x.node)))),
-    list.fallbacks.length > 0 && h("p", { class: "quiet" }, "A fallback stores writes for an unreachable owner and hands them off when it returns."),
+    isConsistent && h("p", { class: "quiet" }, "This bucket is strongly consistent: every read and write needs a majority of the owners."),
+    fallbacks.length > 0 && h("p", { class: "quiet" }, "A fallback stores writes for an unreachable owner and hands them off when it returns."),
   ];
 }
 
@@ -128,13 +135,16 @@ function remoteLink(node) {
 
 function versions(seen) {
   if (seen.refused) return [
-    h("p", { class: "wrong" }, seen.refused), h("p", { class: "quiet" }, "With quorum one, any reachable replica can serve the read."),
+    h("p", { class: "wrong" }, seen.refused), h("p", { class: "quiet" }, "With quorum one, any reachable replica can serve the read, unless the bucket is strongly consistent."),
     h("button", { type: "button", onclick: reload }, "Read again"),
   ];
   const [bucket, key] = shown.names.split("/");
   const { type } = shown;
   const target = {
-    bucket, type, path: `${type && `/types/${type}`}/buckets/${bucket}/keys/${key}`, inspect: `/admin/inspect/${shown.names}?${type && `type=${type}&`}`, seen, reload,
+    bucket, type, seen, reload,
+    path: `${type && `/types/${type}`}/buckets/${bucket}/keys/${key}`,
+    inspect: `/admin/inspect/${shown.names}?${type && `type=${type}&`}`,
+    edit: `/admin/edit/${shown.names}?${type && `type=${type}&`}`,
   };
   if (seen.counter !== null) return [
     h("p", { class: "counter" }, h("span", { class: "quiet" }, "Counter"), h("output", null, count(BigInt(seen.counter)))),

@@ -1,6 +1,6 @@
-// The node table: each node's state as seen from this node, and its share. It doubles as the ring's legend.
-import { $, bar, h, show } from "./dom.js";
-import { count } from "./format.js";
+// The node table: each node's state as seen from this node, and the figures that it reports. It doubles as the ring's legend.
+import { $, bar, h, show, table } from "./dom.js";
+import { bytes, count, timeLeft } from "./format.js";
 import { swatch } from "./palette.js";
 import { light, pin, pinned } from "./ring.js";
 
@@ -34,41 +34,60 @@ export const isMissing = (row) => row.weight === 0 && row.weight_next > 0 && !ro
 
 export const chip = (kind) => h("span", { class: `chip ${labels[kind][1]}` }, labels[kind][0]);
 
-export function drawNodes(cluster) {
+const CERTIFICATE_WARNING_MS = 30 * 86400 * 1000;
+
+// overview is the latest /admin/overview response, or null.
+export function drawNodes(cluster, overview) {
   const all = rows(cluster);
   const isMoving = all.some((row) => row.partitions !== row.partitions_next);
-  const hasZones = all.some((row) => row.zone);
-  const hasRoundTrips = all.some((row) => row.round_trip_ms > 0);
   const maxPartitions = Math.max(1, ...all.map((row) => Math.max(row.partitions, row.partitions_next)));
+  const summaries = new Map(overview?.nodes.map((node) => [node.name, node]));
+  const reported = (format) => (row) => (summaries.get(row.name)?.state === "ok" ? format(summaries.get(row.name)) : "–");
+  const columns = [
+    { title: "Node", cell: nameCell },
+    { title: "State", cell: (row) => row.states.map(chip) },
+    { title: isMoving ? "Partitions, now and after" : "Partitions", class: "number share", cell: (row) => [
+      h("span", { class: "figures" }, share(row, isMoving)), bar(row.partitions, maxPartitions),
+      h("span", { class: "quiet" }, `${(100 * row.partitions / cluster.partitions).toFixed(1)} %`)] },
+    { title: "Weight", class: "number", cell: (row) => (row.weight === row.weight_next ? row.weight : `${row.weight} → ${row.weight_next}`) },
+    { title: "Keys", class: "number", cell: reported((node) => count(node.keys)) },
+    { title: "Disk use", class: "number", cell: reported(diskUse) },
+    { title: "Pending hints", class: "number", cell: reported((node) => h("span", { class: node.hints > 0 && "less" }, count(node.hints))) },
+    { title: "Version", cell: reported((node) => node.version) },
+    { title: "Certificate expiry", cell: reported(certificateExpiry) },
+    all.some((row) => row.zone) && { title: "Zone", cell: (row) => row.zone || "–" },
+    all.some((row) => row.round_trip_ms > 0)
+      && { title: "Round trip", class: "number", cell: (row) => (row.round_trip_ms > 0 ? `${row.round_trip_ms} ms` : "near") },
+  ];
+  const inState = (state) => all.filter((row) => summaries.get(row.name)?.state === state).map((row) => row.name);
   show($("nodes"),
-    h("table", { class: "nodes" },
-      h("thead", null, h("tr", null,
-        h("th", { scope: "col" }, "Node"), h("th", { scope: "col" }, "State"),
-        h("th", { scope: "col", class: "number" }, isMoving ? "Partitions, now and after" : "Partitions"),
-        h("th", { scope: "col", class: "number" }, "Weight"), hasZones && h("th", { scope: "col" }, "Zone"),
-        hasRoundTrips && h("th", { scope: "col", class: "number" }, "Round trip"))),
-      h("tbody", null, all.map((row) => nodeRow(row, cluster.partitions, maxPartitions, isMoving, hasZones, hasRoundTrips)))),
-    h("p", { class: "quiet" }, "Reachability is as seen from this node. Select a name to highlight its partitions; ",
-      "the arrow opens its own console."));
+    table("nodes", columns, all, ({ name }) => ({ "data-key": name, onpointerenter: () => light(name), onpointerleave: () => light(null) })),
+    h("p", { class: "quiet" }, "Reachability is as seen from this node. Keys count every replica. ",
+      "Select a name to highlight its partitions; the arrow opens its own console. ",
+      inState("no_response").length > 0 && `No figures arrived from ${inState("no_response").join(", ")}. `,
+      inState("unsupported").length > 0 && "The other nodes' figures appear once every member has been upgraded."));
 }
 
-function nodeRow(row, partitions, maxPartitions, isMoving, hasZones, hasRoundTrips) {
+function nameCell(row) {
   const { name } = row;
-  return h("tr", { "data-key": name, onpointerenter: () => light(name), onpointerleave: () => light(null) },
-    h("th", { scope: "row" }, h("span", { class: "named" },
-      h("button", {
-        type: "button", class: "look", "aria-pressed": String(pinned() === name), title: `Show the partitions of ${name}`,
-        onfocus: () => light(name), onblur: () => light(null), onclick: (e) => toggle(e.currentTarget, name),
-      }, swatch(name), name),
-      !row.isHere && consoleLink(row, `Console of ${name}`))),
-    h("td", null, row.states.map(chip)),
-    h("td", { class: "number" },
-      h("span", { class: "figures" }, share(row, isMoving)),
-      bar(row.partitions, maxPartitions),
-      h("span", { class: "quiet" }, `${(100 * row.partitions / partitions).toFixed(1)} %`)),
-    h("td", { class: "number" }, row.weight === row.weight_next ? row.weight : `${row.weight} → ${row.weight_next}`),
-    hasZones && h("td", null, row.zone || "–"),
-    hasRoundTrips && h("td", { class: "number" }, row.round_trip_ms > 0 ? `${row.round_trip_ms} ms` : "near"));
+  return h("span", { class: "named" },
+    h("button", {
+      type: "button", class: "look", "aria-pressed": String(pinned() === name), title: `Show the partitions of ${name}`,
+      onfocus: () => light(name), onblur: () => light(null), onclick: (e) => toggle(e.currentTarget, name),
+    }, swatch(name), name),
+    !row.isHere && consoleLink(row, `Console of ${name}`));
+}
+
+function diskUse({ disk_bytes: used, disk_free_bytes: free }) {
+  if (free === undefined) return used > 0 ? bytes(used) : "no local disk";
+  return [bytes(used), " ", h("small", { class: free < used / 5 ? "wrong" : "quiet" }, `${bytes(free)} free`)];
+}
+
+function certificateExpiry({ certificate_not_after: notAfter }) {
+  if (!notAfter) return "no TLS";
+  const left = Date.parse(notAfter) - Date.now();
+  const kind = left <= 0 ? "wrong" : left < CERTIFICATE_WARNING_MS ? "less" : "quiet";
+  return [notAfter.slice(0, 10), " ", h("small", { class: kind }, left <= 0 ? "expired" : `in ${timeLeft(Date.parse(notAfter) * 1000)}`)];
 }
 
 const share = (row, isMoving) => (isMoving && row.partitions !== row.partitions_next

@@ -1,19 +1,24 @@
-// Draws the ring: partitions clockwise from the top, styled by owner. Moving partitions are marked outside the ring,
-// and the selected partition's replicas inside it.
+// Draws the ring: partitions clockwise from the top, styled by owner. Moving partitions are marked outside the ring.
+// Inside it are a band for the number of reachable replicas, and the selected partition's replicas.
 import { $, h, s, show } from "./dom.js";
+import { reachableReplicas, replicationFactor, severity } from "./availability.js";
 import { count, plural } from "./format.js";
 import { fillOf } from "./palette.js";
 
-const CENTER = 200, OUTER = 178, INNER = 132, MOVES = 184, MAX_SEGMENTS = 1024;
-const state = { ring: null, drawn: "", chosen: null, hovered: null, lit: null, pinned: null, down: new Set() };
+const CENTER = 200, OUTER = 178, INNER = 132, MOVES = 184;
+// More partitions than this are too thin to tell apart, so they are grouped by owner.
+const MAX_UNGROUPED = 128;
+// order lists the partitions as they are drawn, and slots is its inverse.
+const state = { ring: null, drawn: "", order: [], slots: [], chosen: null, hovered: null, lit: null, pinned: null, down: new Set() };
 
-// Renders an /admin/ring response. The SVG is rebuilt only when ringKey changes.
+// Renders an /admin/ring response. The SVG is rebuilt only when ringKey or the unreachable nodes change.
 export function drawRing(ring, ringKey, down, headline) {
   state.ring = ring;
   state.down = down;
   state.headline = headline;
-  if (state.drawn !== ringKey) {
-    state.drawn = ringKey;
+  const key = JSON.stringify([ringKey, ...down]);
+  if (state.drawn !== key) {
+    state.drawn = key;
     if (state.chosen >= ring.partitions) state.chosen = null;
     show($("ring"), drawing(ring));
     listen();
@@ -45,39 +50,62 @@ function describePartition(ring, p) {
 }
 
 function drawing(ring) {
-  const step = Math.ceil(ring.partitions / MAX_SEGMENTS);
-  const segments = [];
-  for (let p = 0; p < ring.partitions; p += step) {
-    const to = Math.min(p + step, ring.partitions);
-    segments.push(s("path", {
-      class: "segment", fill: fillOf(ring.owners[p]), d: arc(p / ring.partitions, to / ring.partitions, INNER, OUTER),
-      "data-owner": ring.owners[p], "data-p": p,
-    }));
+  const isGrouped = ring.partitions > MAX_UNGROUPED;
+  const reachable = reachableReplicas(ring, state.down);
+  const moving = new Set(ring.change?.moved);
+  const targetOf = (p) => (moving.has(p) ? ring.change.owners_next[p] : "");
+  state.order = ring.owners.map((_, p) => p);
+  if (isGrouped) {
+    state.order.sort((a, b) => ring.replicas[a][0] - ring.replicas[b][0] || targetOf(a).localeCompare(targetOf(b)) || reachable[b] - reachable[a] || a - b);
   }
-  const groups = new Map((ring.change?.moved ?? []).map((p) => [Math.floor(p / step), p]));
-  const moved = [...groups].map(([group, p]) => s("path", {
-    class: "moving", fill: fillOf(ring.change.owners_next[p]),
-    d: arc(group * step / ring.partitions, Math.min(1, (group + 1) * step / ring.partitions), MOVES, MOVES + 14), "data-to": ring.change.owners_next[p],
-  }));
+  state.order.forEach((p, slot) => { state.slots[p] = slot; });
+  const segments = arcs((p) => ring.owners[p], isGrouped, INNER, OUTER)
+    .map(([owner, d]) => s("path", { class: "segment", fill: fillOf(owner), d, "data-owner": owner }));
+  const moved = arcs(targetOf, isGrouped, MOVES, MOVES + 14).filter(([to]) => to !== "")
+    .map(([to, d]) => s("path", { class: "moving", fill: fillOf(to), d, "data-to": to }));
+  const band = arcs((p) => severity(reachable[p], replicationFactor(ring)), true, INNER - 12, INNER - 5)
+    .map(([kind, d]) => s("path", { class: `level-${kind}`, d }));
   return [
     s("svg", {
-      id: "ring-drawing", class: ring.partitions > 256 ? "fine" : null, viewBox: "0 0 400 400", tabindex: 0, role: "slider",
+      id: "ring-drawing", viewBox: "0 0 400 400", tabindex: 0, role: "slider",
       "aria-label": "Partitions of the ring, clockwise", "aria-valuemin": 0, "aria-valuemax": ring.partitions - 1,
     },
-      s("circle", { class: "track", cx: CENTER, cy: CENTER, r: INNER - 9 }),
+      s("g", { id: "ring-band" }, band),
       s("g", { id: "segments" }, segments), s("g", null, moved), s("g", { id: "replica-marks" }),
+      s("g", null, isGrouped && [...state.down].map((node) => downLabel(ring, node))),
       s("path", { id: "ring-cursor", class: "cursor" }),
       s("text", { id: "ring-big", class: "big", x: CENTER, y: CENTER - 8 }),
       s("text", { id: "ring-small", class: "small", x: CENTER, y: CENTER + 18 }),
       s("text", { id: "ring-more", class: "small", x: CENTER, y: CENTER + 36 })),
-    step > 1 && h("p", { class: "quiet" }, `Each stroke stands for ${step} partitions.`),
+    h("p", { class: "quiet" }, isGrouped ? "Partitions are grouped by owner. " : "", "The inner band shows reachable replicas."),
   ];
 }
 
+// Labels an unreachable node's arc, if there is room.
+function downLabel(ring, node) {
+  const share = ring.owners.filter((owner) => owner === node).length / ring.partitions;
+  if (share < 0.05) return null;
+  const start = state.order.findIndex((p) => ring.owners[p] === node) / ring.partitions;
+  const [x, y] = at(angleOf(start + share / 2), (INNER + OUTER) / 2).split(" ");
+  return s("text", { class: "down-label", x, y }, "down");
+}
+
+// Returns [value, path] for each partition, or for each run of neighbours with the same value if joinsRuns is set.
+function arcs(valueOf, joinsRuns, inner, outer) {
+  const values = state.order.map(valueOf);
+  const result = [];
+  for (let from = 0, to = 1; from < values.length; from = to++) {
+    while (joinsRuns && to < values.length && values[to] === values[from]) to++;
+    result.push([values[from], arc(from / values.length, to / values.length, inner, outer)]);
+  }
+  return result;
+}
+
+// Each side is drawn in two halves, because a single SVG arc cannot form a full circle.
 function arc(from, to, inner, outer) {
-  const [a, b] = [angleOf(from), angleOf(to - 1e-7)];
-  const large = to - from > 0.5 ? 1 : 0;
-  return `M${at(a, outer)}A${outer} ${outer} 0 ${large} 1 ${at(b, outer)}L${at(b, inner)}A${inner} ${inner} 0 ${large} 0 ${at(a, inner)}Z`;
+  const [a, middle, b] = [from, (from + to) / 2, to].map(angleOf);
+  const curve = (r, sweep, end) => `A${r} ${r} 0 0 ${sweep} ${at(middle, r)}A${r} ${r} 0 0 ${sweep} ${at(end, r)}`;
+  return `M${at(a, outer)}${curve(outer, 1, b)}L${at(b, inner)}${curve(inner, 0, a)}Z`;
 }
 
 const angleOf = (share) => share * 2 * Math.PI - Math.PI / 2;
@@ -99,7 +127,7 @@ function updateHighlights() {
   const p = state.hovered ?? state.chosen;
   svg.setAttribute("aria-valuenow", p ?? 0);
   svg.setAttribute("aria-valuetext", p === null ? "No partition chosen; the arrow keys choose one" : describePartition(ring, p));
-  $("ring-cursor").setAttribute("d", p === null ? "" : arc(p / ring.partitions, (p + 1) / ring.partitions, INNER - 3, OUTER + 3));
+  $("ring-cursor").setAttribute("d", p === null ? "" : arc(state.slots[p] / ring.partitions, (state.slots[p] + 1) / ring.partitions, INNER - 3, OUTER + 3));
   drawReplicaMarks(p);
   drawCaption(p);
 }
@@ -107,10 +135,10 @@ function updateHighlights() {
 // Draws a dot inside the ring for each of the selected partition's first three replicas.
 function drawReplicaMarks(p) {
   if (p === null) return show($("replica-marks"));
-  const angle = angleOf((p + 0.5) / state.ring.partitions);
+  const angle = angleOf((state.slots[p] + 0.5) / state.ring.partitions);
   const owners = state.ring.replicas[p].map((i) => state.ring.nodes[i]);
   return show($("replica-marks"), owners.slice(0, 3).map((owner, i) => {
-    const [x, y] = at(angle, INNER - 14 - i * 15).split(" ");
+    const [x, y] = at(angle, INNER - 22 - i * 15).split(" ");
     return s("circle", { cx: x, cy: y, r: 6, class: state.down.has(owner) ? "mark down" : "mark", fill: fillOf(owner) });
   }));
 }
@@ -137,7 +165,7 @@ function listen() {
     const y = (event.clientY - box.top) / box.height * 400 - CENTER;
     const distance = Math.hypot(x, y);
     const share = (Math.atan2(y, x) + Math.PI / 2 + 2 * Math.PI) % (2 * Math.PI) / (2 * Math.PI);
-    hover(distance < INNER - 12 || distance > MOVES + 16 ? null : Math.floor(share * state.ring.partitions));
+    hover(distance < INNER - 12 || distance > MOVES + 16 ? null : state.order[Math.floor(share * state.ring.partitions)]);
   };
   svg.onpointerleave = () => hover(null);
   svg.onclick = () => choose(state.hovered);

@@ -87,6 +87,9 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _preflist = new(Read, 2, 3, AdminEndpoints.PreferenceList);
     private readonly Route _local = new(Read, 2, 3, AdminEndpoints.Local);
     private readonly Route _inspect = new(Read, 2, 3, InspectEndpoint.Get);
+    private readonly Route _edit = new(new((Right.Write, "POST")), 2, 3, EditEndpoint.Post) { AccessesKeys = true };
+    private readonly Route _bucketPage = new(Read, 0, 0, BucketsEndpoint.Get);
+    private readonly Route _overview = new(Read, 0, 0, OverviewEndpoint.Get);
 
     /// <summary>Returns the route for a path, or null if there is none.</summary>
     public Route? Find(string[] segments) => segments switch
@@ -134,6 +137,9 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "preflist", _, _] => _preflist,
         ["admin", "local", _, _] => _local,
         ["admin", "inspect", _, _] => _inspect,
+        ["admin", "edit", _, _] => _edit,
+        ["admin", "buckets"] => _bucketPage,
+        ["admin", "overview"] => _overview,
         ["ping" or "stats" or "metrics", ""] or ["buckets", _, "props", ""] or ["types", _, "props", ""] => Find(segments[..^1]),
         _ => UnsupportedRoutes.Find(segments),
     };

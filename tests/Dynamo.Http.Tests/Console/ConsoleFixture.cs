@@ -28,9 +28,7 @@ public sealed class ConsoleFixture : IAsyncLifetime, IAsyncDisposable
     {
         if (_page is not null) return _page;
         var page = await Browser.Open();
-        // Screenshots should show charts with the real sampling interval.
-        if (Environment.GetEnvironmentVariable("CONSOLE_SCREENSHOTS") is null)
-            await page.Page.AddInitScriptAsync(PollFaster);
+        await page.Page.AddInitScriptAsync(PollFaster);
         return _page = page;
     }
 

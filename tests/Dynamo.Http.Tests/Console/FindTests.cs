@@ -82,10 +82,11 @@ public sealed class FindTests(ConsoleFixture fixture) : BrowserTest(fixture)
 
         await page.Go(cluster["node1"].Url, "keys/orders/merged");
         await Expect(page["new-index"]).ToHaveValueAsync($"name_bin: {Hostile}\nname_bin: ann");
-        await page["new-index"].FillAsync($"name_bin: {Hostile}\nname_bin: ann\nname_bin: Zoë\nage_int: -5");
+        await page["new-index"].FillAsync($"name_bin: {Hostile}\nname_bin: ann\nname_bin: Zoë\ngröße in cm_int: -5");
         await page["put"].ClickAsync();
         await Expect(siblings).ToHaveCountAsync(1);
         Assert.Equal([Hostile, "Zoë", "ann"], await TermsOf(cluster, "merged"));
+        await Expect(siblings).ToContainTextAsync("Index größe in cm_int-5");
         await page["new-index"].FillAsync("age_int: old");
         await page["put"].ClickAsync();
         await Expect(page["put-wrong"]).ToHaveTextAsync("Could not parse field 'age_int', value 'old'.");

@@ -54,6 +54,15 @@ public sealed class ReadingTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Expect(page["commit"]).ToBeVisibleAsync();
         await AssertFitsWidth(page, width);
         if (width == 400) await page.Screenshot("narrow-plan");
+        await page.Go(cluster["node1"].Url, "types");
+        await page["type-name"].FillAsync("recently_viewed_products");
+        await page["create-type"].ClickAsync();
+        await Expect(page["types"].Locator("tbody th")).ToHaveCountAsync(2);
+        await AssertFitsWidth(page, width);
+        Assert.True(await page["types"].EvaluateAsync<bool>("e => e.scrollWidth <= e.clientWidth"));
+        var linesPerName = await page["types"].Locator("tbody th").EvaluateAllAsync<int[]>(
+            "all => all.map(e => { const r = new Range(); r.selectNodeContents(e); return r.getClientRects().length; })");
+        Assert.Equal([1, 1], linesPerName);
     }
 
     [BrowserFact]

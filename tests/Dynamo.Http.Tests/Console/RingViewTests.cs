@@ -47,7 +47,7 @@ public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
         var cluster = await SharedCluster();
         var page = await Open();
         await page.Go(cluster["node1"].Url);
-        await Expect(page["nodes"].Locator("th[scope='col']")).ToHaveCountAsync(4);
+        await Expect(page["nodes"].Locator("th[scope='col']")).ToHaveCountAsync(9);
         // In-process nodes have no measurable round-trip time, so fake one.
         await page.Page.RouteAsync("**/admin/cluster", static async route =>
         {
@@ -64,30 +64,14 @@ public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
     }
 
     [BrowserFact]
-    public async Task Traffic_and_latency_are_shown()
+    public async Task The_theme_is_switched()
     {
-        await using var cluster = await World.Start();
-        var page = await Open(height: 1100);
-        await page.Go(cluster["node1"].Url);
-        using var stop = new CancellationTokenSource();
-        var load = Load(cluster["node1"].Url, stop.Token);
-        foreach (var card in (string[])["gets", "puts"])
-        {
-            await Expect(page[card].Locator(".figure.p2 dd")).ToContainTextAsync("s");
-            await Expect(page[card].Locator(".figure.rate dd")).Not.ToHaveTextAsync("0");
-            await Expect(page[card].Locator(".line.p2")).ToHaveAttributeAsync("d", new System.Text.RegularExpressions.Regex("(L.*){3}"));
-        }
-
-        if (Environment.GetEnvironmentVariable("CONSOLE_SCREENSHOTS") is not null)
-            await Expect(page["gets"].Locator(".line.p2")).ToHaveAttributeAsync("d", new System.Text.RegularExpressions.Regex("(L[^L]*){10}"));
-        await page.Screenshot("healthy");
+        var page = await Open();
+        await page.Go((await SharedCluster())["node1"].Url);
         await page["theme"].ClickAsync();
         await page["theme"].ClickAsync();
         await Expect(page["theme"]).ToHaveTextAsync("Theme: dark");
-        await page.Screenshot("dark");
-        await stop.CancelAsync();
-        await load;
-        Assert.Empty(page.Errors);
+        await Expect(page.Page.Locator("html")).ToHaveCSSAsync("color-scheme", "dark");
     }
 
     [BrowserFact]
@@ -159,19 +143,5 @@ public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
         var progress = await cluster["node1"].Port.RepairProgress();
         Assert.True(progress!.PairsOfRepair > 0);
         await Expect(page["repair-said"]).ToHaveTextAsync($"Finished: {progress.PairsOfRepair} pairs compared");
-    }
-
-    private static async Task Load(string url, CancellationToken stop)
-    {
-        using var client = new HttpClient();
-        for (var i = 0; !stop.IsCancellationRequested; i++)
-        {
-            var key = new Uri($"{url}/buckets/b/keys/k{i}");
-            using var content = new StringContent(new string('v', i % 700));
-            await client.PutAsync(key, content, CancellationToken.None);
-            for (var g = 0; g < 3; g++) await client.GetAsync(key, CancellationToken.None);
-            // Limit the rate, so that the load does not starve the browser.
-            await Task.Delay(10, CancellationToken.None);
-        }
     }
 }

@@ -1,0 +1,38 @@
+// The bucket list that the Keys view opens with. Listing is expensive, so it is bounded and never polled.
+import { $, h, show, startLookup } from "./dom.js";
+import { request } from "./api.js";
+import { findAddress } from "./find.js";
+import { decodeName, encodeName, plural } from "./format.js";
+
+let shownType = "";
+
+// type is percent-encoded, and empty for the default type.
+export async function openBuckets(type) {
+  const isCurrent = startLookup();
+  const card = (title, ...content) => isCurrent() && show($("key-result"),
+    h("section", { class: "card buckets", "data-key": "buckets", "aria-labelledby": "head-buckets" }, h("h3", { id: "head-buckets" }, title), content));
+  // The lookup form follows a change of type, but otherwise keeps what the user has entered.
+  if (type !== shownType) $("bucket-type").value = decodeName(type).text;
+  shownType = type;
+  card("Listing buckets …");
+  let tabs = null;
+  try {
+    tabs = typeLinks((await request("/admin/types")).types, type);
+    const { buckets, truncated } = await request(`/admin/buckets?type=${type}`);
+    card(buckets.length === 0 ? "No buckets" : plural(buckets.length, "bucket"), tabs,
+      h("ul", { class: "elements" }, buckets.map((name) => h("li", null,
+        h("a", { href: findAddress(encodeName(name, false), "", "", "", type) }, name)))),
+      buckets.length === 0 && h("p", { class: "quiet" }, "A bucket exists once it has a key. To store one, look it up above."),
+      truncated && h("p", { class: "quiet" }, "There are more. Open one by name with Find keys, or list them all with the dynamo command."));
+  } catch (error) {
+    card("Buckets", tabs, h("p", { class: "wrong", role: "alert" }, `The buckets cannot be listed: ${error.message}`));
+  }
+}
+
+function typeLinks(types, current) {
+  const active = types.filter((type) => type.active);
+  return active.length > 1 && h("p", { class: "tabs" }, h("span", { class: "quiet" }, "Bucket type"), active.map(({ name }) => {
+    const encoded = name === "default" ? "" : encodeName(name, false);
+    return h("a", { href: `#keys${encoded && `?type=${encoded}`}`, "aria-current": encoded === current && "true" }, name);
+  }));
+}
