@@ -38,7 +38,7 @@ internal sealed class ConsistentTypeCreation(
 
     public void OnReply(NodeId from, DurabilityReply reply)
     {
-        if (State != Phase.Checking) return;
+        if (State != Phase.Checking || reply.Id != request) return;
         if (reply.UnsyncedSetting.Length == 0) _durablePeers.Add(from);
         else Fail(NotDurable(from, reply.UnsyncedSetting));
     }
@@ -85,7 +85,7 @@ internal sealed class ConsistentTypeCreation(
         else if (now >= _nextQuery)
         {
             _nextQuery = now + settings.ReplicaTimeout;
-            foreach (var peer in waiting) effects.Send(peer, new DurabilityQuery());
+            foreach (var peer in waiting) effects.Send(peer, new DurabilityQuery(request));
         }
     }
 
@@ -115,8 +115,9 @@ internal sealed class ConsistentTypeCreation(
 }
 
 /// <summary>A query whether a member's storage syncs to disk, sent before a consistent type is created.</summary>
-internal sealed record DurabilityQuery : Message;
+internal sealed record DurabilityQuery(RequestId Id) : Message;
 
 /// <summary>The response to <see cref="DurabilityQuery"/>.</summary>
+/// <param name="Id">The id of the query.</param>
 /// <param name="UnsyncedSetting">The sender's <see cref="NodeSettings.UnsyncedSetting"/>, or "" for none.</param>
-internal sealed record DurabilityReply(string UnsyncedSetting) : Message;
+internal sealed record DurabilityReply(RequestId Id, string UnsyncedSetting) : Message;

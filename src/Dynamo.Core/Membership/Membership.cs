@@ -237,8 +237,8 @@ public sealed partial class Membership
                 _completedTransfers = held;
                 // A joining node has now synchronized every partition that it will own.
                 return (!State.Settled.HasMember(_self) && OnFilled(effects)) | Advance(effects);
-            case DurabilityQuery:
-                effects.Send(from, new DurabilityReply(_settings.UnsyncedSetting ?? ""));
+            case DurabilityQuery query:
+                effects.Send(from, new DurabilityReply(query.Id, _settings.UnsyncedSetting ?? ""));
                 return false;
             case StoreFilled when from == _self:
                 return OnFilled(effects);

@@ -96,9 +96,11 @@ public static partial class WireCodec
                 Hashes(to, m.Digests);
                 to.Bool(m.WantsReply);
                 break;
-            case DurabilityQuery:
+            case DurabilityQuery m:
+                Id(to, m.Id);
                 break;
             case DurabilityReply m:
+                Id(to, m.Id);
                 to.Text(m.UnsyncedSetting);
                 break;
             case SummaryGet m:
@@ -258,8 +260,8 @@ public static partial class WireCodec
             MessageTag.GossipState => new GossipState(
                 from.Text(MaxClusterIdBytes), Properties(ref from), from.Bool()),
             MessageTag.PropertyDigests => new PropertyDigests(from.Text(MaxClusterIdBytes), Hashes(ref from), from.Bool()),
-            MessageTag.DurabilityQuery => new DurabilityQuery(),
-            MessageTag.DurabilityReply => new DurabilityReply(from.Text(MaxReasonBytes)),
+            MessageTag.DurabilityQuery => new DurabilityQuery(Id(ref from)),
+            MessageTag.DurabilityReply => new DurabilityReply(Id(ref from), from.Text(MaxReasonBytes)),
             MessageTag.SummaryGet => new SummaryGet(Id(ref from)),
             MessageTag.SummaryGetReply => new SummaryGetReply(Id(ref from), Summary(ref from)),
             MessageTag.ClockAsk => new ClockAsk(Time(ref from)),

@@ -34,6 +34,11 @@ public class WireTagTests
         }
     }
 
+    // A frame's reader assumes this size when it checks the message count.
+    [Fact]
+    public void Every_message_has_at_least_one_byte_after_its_tag() =>
+        Assert.All(WireCases.Messages, static make => Assert.True(WireCases.Bytes(make(new Prng(1))).Length >= 2));
+
     [Fact]
     public void Numbers_never_change()
     {

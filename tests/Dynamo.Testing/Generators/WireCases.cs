@@ -39,8 +39,8 @@ internal static class WireCases
         r => new GossipDigest(Any.Text(r), r.Next()),
         r => new GossipState(Any.Text(r), Properties(r), r.Chance(0.5)),
         r => new PropertyDigests(Any.Text(r), Any.Many(r, 9, static x => x.Next()), r.Chance(0.5)),
-        static _ => new DurabilityQuery(),
-        r => new DurabilityReply(Any.Text(r)),
+        r => new DurabilityQuery(Any.Id(r)),
+        r => new DurabilityReply(Any.Id(r), Any.Text(r)),
         r => new SummaryGet(Any.Id(r)),
         r => new SummaryGetReply(Any.Id(r), new NodeSummary(
             Any.Text(r), r.Below(1 << 30), r.Below(1 << 30), r.Chance(0.5) ? r.Below(1 << 30) : null, r.Below(1000),
