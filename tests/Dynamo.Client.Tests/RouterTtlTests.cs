@@ -59,7 +59,8 @@ public sealed class RouterTtlTests
     public void Expiry_times_are_requested_only_if_every_member_supports_it(int level, bool isRequested)
     {
         ReportLevel(level);
-        _router.Request(new GetRequest(RouterDriver.Cart, new GetOptions { IncludeExpiry = true }), "get", Now, _effects);
+        var get = new GetRequest(RouterDriver.Cart, new GetOptions { IncludeExpiry = true });
+        _router.Request(get, "get", Now, _effects);
         var sent = Assert.IsType<GetRequest>(Assert.Single(_effects.OfType<RouterEffect.Send>()).Request);
         Assert.Equal(isRequested, sent.Options.IncludeExpiry);
     }

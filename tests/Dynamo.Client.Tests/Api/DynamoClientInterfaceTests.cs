@@ -42,7 +42,8 @@ public sealed class DynamoClientInterfaceTests(SharedCluster shared) : IClassFix
         Assert.Equal(("zero", 0, true), (entry.Key, entry.Value, entry.Exists));
         Assert.NotEmpty(entry.Version);
         Assert.Equal(2, Math.Round((entry.ExpiresAt!.Value - DateTimeOffset.UtcNow).TotalDays));
-        Assert.Equal(new DynamoEntry<int>("none", 0) { Exists = false }, await dynamo.ReadEntryAsync<int>("numbers", "none"));
+        Assert.Equal(
+            new DynamoEntry<int>("none", 0) { Exists = false }, await dynamo.ReadEntryAsync<int>("numbers", "none"));
     }
 
     [Fact]
@@ -61,7 +62,8 @@ public sealed class DynamoClientInterfaceTests(SharedCluster shared) : IClassFix
         await using var dynamo = shared.Connect("other");
         var writes = await dynamo.WriteManyAsync<string>(
             "batch", [new("a", "first"), new("", "x"), new("b", null!), new("a", "last")]);
-        Assert.Equal([("a", true), ("", false), ("b", false), ("a", true)], writes.Select(static w => (w.Key, w.IsSuccess)));
+        Assert.Equal(
+            [("a", true), ("", false), ("b", false), ("a", true)], writes.Select(static w => (w.Key, w.IsSuccess)));
         Assert.False(Assert.IsType<DynamoException>(writes[1].Error).IsTransient);
         Assert.IsType<ArgumentNullException>(writes[2].Error);
         var reads = await dynamo.ReadManyAsync<string>("batch", ["b", "", "a"]);
@@ -87,7 +89,8 @@ public sealed class DynamoClientInterfaceTests(SharedCluster shared) : IClassFix
         await map.UpdateAsync(static m => m.Counter("visits").Increment(2));
         await counter.IncrementAsync(3);
         await distinct.AddAsync("ann");
-        Assert.Equal((2, 3, 1), ((await map.GetAsync()).Counter("visits"), await counter.GetAsync(), await distinct.GetAsync()));
+        var visits = (await map.GetAsync()).Counter("visits");
+        Assert.Equal((2, 3, 1), (visits, await counter.GetAsync(), await distinct.GetAsync()));
     }
 
     [Fact]

@@ -10,7 +10,8 @@ public sealed class ReindexTests(SharedCluster shared) : IClassFixture<SharedClu
     public async Task Existing_objects_are_indexed_once_without_a_merge_function()
     {
         await using var client = Indexing("orders");
-        await client.PutMany(Enumerable.Range(0, 120).Select(static i => new Put(Key.Of("orders", $"o{i}"), Json("ann"))));
+        await client.PutMany(
+            Enumerable.Range(0, 120).Select(static i => new Put(Key.Of("orders", $"o{i}"), Json("ann"))));
         await client.WriteAsync("orders", "indexed", new Order("ann"));
         var reports = new Reports();
         Assert.Equal(new ReindexProgress(121, 120, 0), await client.ReindexAsync<Order>("orders", reports));
@@ -45,7 +46,8 @@ public sealed class ReindexTests(SharedCluster shared) : IClassFixture<SharedClu
         Assert.Equal(2, (await client.Get("mixed", "siblings")).Siblings.Length);
 
         await client.DeleteAsync("mixed", "malformed");
-        await using var merging = shared.Cluster.Connect(static o => o.Index<Order>("mixed", "customer", x => x.Customer)
+        await using var merging = shared.Cluster.Connect(static o => o
+            .Index<Order>("mixed", "customer", x => x.Customer)
             .Merge<Order>("mixed", static (_, _) => new Order("both")));
         Assert.Equal(1, (await merging.ReindexAsync<Order>("mixed")).Rewritten);
         Assert.Equal(1, await client.Find("mixed", "customer_bin", "both").CountAsync());
@@ -65,7 +67,8 @@ public sealed class ReindexTests(SharedCluster shared) : IClassFixture<SharedClu
         await using var client = shared.Cluster.Connect(o => o.Index<Order>("raced", "customer", x => overtaken(x)));
         await client.ReindexAsync<Order>("raced");
         Assert.Equal(new Order("new"), await client.ReadAsync<Order>("raced", "k"));
-        Assert.Equal(["new"], await client.Find("raced", "customer_bin", "a", "z").Select(static f => f.Term).ToListAsync());
+        Assert.Equal(
+            ["new"], await client.Find("raced", "customer_bin", "a", "z").Select(static f => f.Term).ToListAsync());
     }
 
     [Fact]

@@ -1,7 +1,10 @@
 using System.Reflection;
+using System.Text;
 using System.Text.Json;
 using Akka.Actor;
 using Dynamo.Core;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Dynamo.Client.Tests.Api;
 
@@ -25,7 +28,8 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
         var types = Apis.SelectMany(static api => api.GetMethods()).Select(static method => method.ReturnType)
             .Where(static type => type.IsGenericType).SelectMany(DynamoTypesIn)
             .Concat([typeof(DynamoReply), typeof(DynamoException), .. Outcomes()]).Distinct().ToList();
-        Assert.Superset(new HashSet<Type> { typeof(Key), typeof(WriteAnswer), typeof(ReadItem<string>) }, types.ToHashSet());
+        Assert.Superset(
+            new HashSet<Type> { typeof(Key), typeof(WriteAnswer), typeof(ReadItem<string>) }, types.ToHashSet());
         var faults = new List<string>();
         foreach (var type in types)
         {
@@ -81,6 +85,28 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
         Assert.Contains("new", Json(await client.Map("json", "m").Get()), StringComparison.Ordinal);
         var reply = await client.Actor.Ask<DynamoReply>(new Get("json", "c"));
         Assert.Contains("\"command\":\"Get\"", Json(reply), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Minimal_API_endpoints_return_queries_listings_and_deletes()
+    {
+        await using var client = shared.Connect("web", static o => o.Index<string[]>("web", "item", x => x));
+        await using var services = new ServiceCollection().AddLogging().BuildServiceProvider();
+        await client.Write<string[]>("web", "k", ["milk"]);
+        Delegate[] endpoints =
+        [
+            () => client.Find<string[]>("web", "item", "milk"),
+            () => client.Keys("web"),
+            () => client.Delete("web", "k"),
+        ];
+        foreach (var endpoint in endpoints)
+        {
+            using var body = new MemoryStream();
+            var context = new DefaultHttpContext { RequestServices = services, Response = { Body = body } };
+            await RequestDelegateFactory.Create(endpoint).RequestDelegate(context);
+            var json = Encoding.UTF8.GetString(body.ToArray());
+            Assert.Contains(Json(Key.Of("web", "k")), json, StringComparison.Ordinal);
+        }
     }
 
     private static string Json<T>(T value) => JsonSerializer.Serialize(value, JsonSerializerOptions.Web);

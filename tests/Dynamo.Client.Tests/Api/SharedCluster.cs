@@ -17,7 +17,7 @@ public sealed class SharedCluster : IAsyncLifetime
     public DynamoClient Connect(string bucket, Func<DynamoClientOptions, DynamoClientOptions>? configure = null) =>
         Cluster.Connect(o => (configure?.Invoke(o) ?? o).Merge<string[]>(bucket, Union));
 
-    /// <summary>Returns the TTL of a key's only version in whole hours, as a node sees it; null if it has none.</summary>
+    /// <summary>Returns the TTL of a key's only version in hours, as a node sees it; null for none.</summary>
     public async Task<double?> HoursToLive(Key key)
     {
         var sibling = Assert.Single(Assert.IsType<Found>(await Cluster["node1"].Get(key)).Siblings);

@@ -50,7 +50,8 @@ public sealed class TlsDiagnosticsTests : IDisposable
 
         var message = "";
         await LoopbackCluster.Until(
-            () => (message = client.Get("b", "k").Result.Outcome.Sentence).Contains(akka.Host, StringComparison.Ordinal),
+            () => (message = client.Get("b", "k").Result.Outcome.Message)
+                .Contains(akka.Host, StringComparison.Ordinal),
             "the client reports the contact's error");
         Assert.Contains("TLS", message, StringComparison.Ordinal);
     }

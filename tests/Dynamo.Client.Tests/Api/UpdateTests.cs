@@ -72,7 +72,8 @@ public sealed class UpdateTests(SharedCluster shared) : IClassFixture<SharedClus
         await client.Put(key, Json("milk", ("owner", "ann"), ("source", "app")).WithIndex("city_bin", "Oslo"));
         await client.Put(key, Json("bread", ("owner", "bob")).WithIndex("item_bin", "bread").WithIndex("age_int", 4));
         await client.Update<string[]>(key, static _ => []);
-        var expected = Json("", ("owner", "bob"), ("source", "app")).WithIndex("city_bin", "Oslo").WithIndex("age_int", 4);
+        var expected = Json("", ("owner", "bob"), ("source", "app"))
+            .WithIndex("city_bin", "Oslo").WithIndex("age_int", 4);
         Assert.Equal(expected.Metadata, (await client.Get(key)).Value!.Metadata);
     }
 
