@@ -104,6 +104,9 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
     /// <summary>The profile in which clients query secondary indexes.</summary>
     public const string Indexes = "indexes";
 
+    /// <summary>The profile in which clients mirror a bucket through a watch.</summary>
+    internal const string Watch = "watch";
+
     /// <summary>Every profile, in the order in which they are worth trying.</summary>
     public static readonly ImmutableArray<FaultProfile> All =
     [
@@ -136,6 +139,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(ReplaceLiving, "members are isolated while they accept writes, reconnect, and are replaced immediately", Trouble.Churn),
         new(Data, "sets and maps are updated under the faults of another profile", Trouble.None),
         new(Indexes, "secondary indexes are queried while values change, under the faults of another profile", Trouble.None),
+        new(Watch, "clients mirror a bucket through a watch, under the faults of another profile", Trouble.None),
         new(Linked, "two linked clusters accept writes to the same keys, under the faults of another profile", Trouble.None),
         new(TruncatePaper, "puts truncate vector clocks as in the paper; resurrected values are counted",
             Trouble.Loss | Trouble.Partition | Trouble.Crash | Trouble.Wipe),
@@ -146,7 +150,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(HintStorm, "a node returns to thousands of pending hints, which must not affect clients", Trouble.None),
     ];
 
-    /// <summary>The profiles from which the data-types, indexes and linked profiles take their faults.</summary>
+    /// <summary>The profiles from which the data-types, indexes, watch and linked profiles take their faults.</summary>
     internal static readonly ImmutableArray<FaultProfile> BaseProfiles = [.. All.TakeWhile(static profile => profile.Name != Expiry)];
 
     /// <summary>Returns the profile with this name, or null if there is none.</summary>

@@ -131,6 +131,7 @@ public sealed record SimulationEnvironment
     public static SimulationEnvironment Draw(ulong seed, FaultProfile profile, int? nodes = null, int? operations = null)
     {
         if (profile.Name == FaultProfile.Linked) return GenerateLinked(seed, profile, nodes, operations);
+        if (profile.Name == FaultProfile.Watch) return WatchWorkload.Generate(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Indexes) return GenerateIndexes(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Data) return GenerateData(seed, profile, nodes, operations);
         if (profile.Name is FaultProfile.Stall or FaultProfile.Presence or FaultProfile.ReplaceLiving) return GenerateBlackBox(seed, profile, nodes, operations);
@@ -229,7 +230,7 @@ public sealed record SimulationEnvironment
     };
 
     // The initial skew is up to 80% of the maximum, which leaves room for an hour of drift.
-    private static SimulationEnvironment WithExpiry(SimulationEnvironment current, Prng random)
+    internal static SimulationEnvironment WithExpiry(SimulationEnvironment current, Prng random)
     {
         var skew = RandomSpan(random, 2_000, 8_000);
         return current with

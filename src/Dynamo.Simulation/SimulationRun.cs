@@ -14,6 +14,7 @@ public sealed class SimulationRun
     private readonly DataWorkload _data;
     private readonly WriteOnceWorkload _writeOnce;
     private readonly IndexWorkload _indexes;
+    private readonly WatchWorkload _watches;
     private readonly Trace _trace;
 
     private SimulationRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
@@ -26,6 +27,7 @@ public sealed class SimulationRun
         _data = new DataWorkload(_simulator);
         _writeOnce = new WriteOnceWorkload(_simulator);
         _indexes = new IndexWorkload(_simulator);
+        _watches = new WatchWorkload(_simulator);
         _simulator.Recorder.History.SiblingsMax = environment.Settings.SiblingsMax;
         _simulator.Recorder.History.Writers = environment.Clients;
     }
@@ -82,6 +84,7 @@ public sealed class SimulationRun
         _indexes.Prepare();
         _simulator.Run(3 * Second);
         if (_simulator.Environment.DataTypes > 0) CreateType();
+        _watches.Start();
         _faults.Start();
         _workload.Start();
         _counters.Start();
@@ -109,6 +112,7 @@ public sealed class SimulationRun
         convergence.RunFinalReads();
         _data.RunFinalReads([.. _simulator.Members]);
         _indexes.RunFinalReads();
+        _watches.Finish(_workload.Keys);
         // Read repair can undo the pruning of a vector clock, which is then pruned again, so wait for a stable state.
         bool IsStable() => _simulator.IsQuiescent && convergence.Tombstones() == 0 && convergence.HasConverged();
         for (var pass = 0; pass < 20; pass++)

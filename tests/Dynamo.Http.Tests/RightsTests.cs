@@ -27,6 +27,7 @@ public sealed class RightsTests
         ("/admin/link", "", "GET HEAD", "", ""), ("/admin/link/add", "", "", "", "POST"),
         ("/admin/link/barrier", "", "GET HEAD", "", "POST"),
         ("/admin/preflist/b/k", "", "GET HEAD", "", ""), ("/admin/local/b/k", "", "GET HEAD", "", ""), ("/admin/inspect/b/k", "", "GET HEAD", "", ""),
+        ("/buckets/b/watch", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/index/f/v", "", "GET HEAD", "", ""), ("/buckets/b/keys/k/_,_,1", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/keys/k/x", "", "GET HEAD POST PUT DELETE", "", ""),

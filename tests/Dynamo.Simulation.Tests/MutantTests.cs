@@ -13,7 +13,9 @@ public class MutantTests
         ["conceal-emptiness"] = 38,
         ["conceal-failures"] = 79,
         ["conceal-hints"] = 65,
+        ["conceal-log-gaps"] = 20,
         ["count-repairs"] = 446,
+        ["drop-later-reports"] = 34,
         ["drop-rows-early"] = 13,
         ["fence-in-word-only"] = 19,
         ["forget-membership"] = 243,
@@ -29,6 +31,7 @@ public class MutantTests
         ["remove-unseen"] = 4,
         ["reuse-dots"] = 39,
         ["show-unsynced"] = 40,
+        ["skip-log-backlog"] = 15,
         ["switch-in-word-only"] = 2,
         ["write-under-one-ring"] = 2,
     };

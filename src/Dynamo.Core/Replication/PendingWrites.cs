@@ -28,6 +28,9 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
     /// <summary>Notes a key that the next write changes, to report it to watchers when that write completes.</summary>
     public void ReportToWatchers(Key key) => reporter.Note(key, new WriteId(_lastId + 1));
 
+    /// <inheritdoc cref="ChangeReporter.OnCorruption"/>
+    public void ReportCorruptionToWatchers(Key key, Effects effects) => reporter.OnCorruption(key, effects);
+
     /// <summary>Writes the changes, and the pending write's lease if it has one, in one transaction.</summary>
     /// <remarks>An empty transaction is a write barrier: it completes when all earlier writes are durable.</remarks>
     public void Enqueue(IReadOnlyList<StoreChange> changes, PendingWrite pending, Effects effects)

@@ -122,6 +122,7 @@ internal sealed class ReplicaRows
         _generation.Dots.End("a record failed its checksum", effects);
         Trees.Doubt();
         PagedRead?.OnDamage(key);
+        _writes.ReportCorruptionToWatchers(key, effects);
     }
 
     /// <summary>Discards the Merkle trees, which no longer match the store after a failed write.</summary>

@@ -11,6 +11,9 @@ namespace Dynamo.Core;
 /// <param name="latestView">The source of the current cluster view.</param>
 internal sealed class ChangeReporter(NodeId self, Func<ClusterView?> latestView)
 {
+    private const int MaxCorruptKeys = 1_000;
+    private readonly SortedSet<Key> _corruptKeys = [];
+
     // A store completes its writes in order, so the keys of completed writes are always at the front.
     private readonly Queue<(Key Key, WriteId Write)> _unreported = new();
     private (ClusterView? View, string Bucket, bool IsWatched) _cached;
@@ -24,6 +27,14 @@ internal sealed class ChangeReporter(NodeId self, Func<ClusterView?> latestView)
         if (Take(id) is { } report) effects.Send(self, report);
     }
 
+    /// <summary>Reports a corrupt row, which may have been the only copy of a value that a consumer has read.</summary>
+    /// <remarks>It is reported only once, because the consumer's read finds it again until it is repaired.</remarks>
+    public void OnCorruption(Key key, Effects effects)
+    {
+        if (_corruptKeys.Count < MaxCorruptKeys && IsWatched(key.Bucket) && _corruptKeys.Add(key))
+            effects.Send(self, new RowsChanged([key]));
+    }
+
     /// <summary>Returns the report for all writes in progress, or null. Call this when the replica stops.</summary>
     public RowsChanged? TakeAll() => Take(new WriteId(ulong.MaxValue));
 
@@ -33,6 +44,7 @@ internal sealed class ChangeReporter(NodeId self, Func<ClusterView?> latestView)
         while (_unreported.TryPeek(out var next) && next.Write.Value <= upTo.Value)
         {
             var key = _unreported.Dequeue().Key;
+            if (_corruptKeys.Count > 0) _corruptKeys.Remove(key);
             if (!IsWatched(key.Bucket) || (keys is [.., var previous] && AreRowsOfOneCrdt(previous, key))) continue;
             (keys ??= ImmutableArray.CreateBuilder<Key>(1)).Add(key);
         }

@@ -16,7 +16,7 @@ public abstract class Checker
         new StormsDoNotHurt(), new ChangesCountOnce(), new ValuesEndInTime(), new SetsAndMapsMerge(), new WrongClocksAreKnown(),
         // Black-box checkers: they use only the clients' requests and responses, and the list of lost disks.
         new AcknowledgedValuesStay(), new ReplacedValuesStayAway(), new LatestWriteWins(), new RemovedPlacesStayAway(),
-        new WhatStaysIsFound(), new SearchesFindWhatIsThere(),
+        new WhatStaysIsFound(), new SearchesFindWhatIsThere(), new MirrorsEqualTheStore(),
     ];
 
     /// <summary>The invariant, in a few words.</summary>

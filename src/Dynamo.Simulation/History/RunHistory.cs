@@ -25,6 +25,9 @@ public sealed class RunHistory
     /// <summary>Every complete key listing, in order of completion.</summary>
     public List<ListSeen> Lists { get; } = [];
 
+    /// <summary>The final state of every client that mirrors a bucket through a watch.</summary>
+    internal List<MirrorSeen> Mirrors { get; } = [];
+
     /// <summary>Every completed secondary index query, in order of completion.</summary>
     public List<SearchSeen> Searches { get; } = [];
 
