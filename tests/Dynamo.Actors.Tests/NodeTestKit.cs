@@ -60,7 +60,7 @@ public abstract class NodeTestKit : TestKit
     private protected NodeActors Probes() => new(
         Peers: NewProbe(), ReplicaRouter: NewProbe(), Lister: NewProbe(), Coordinator: NewProbe(), Handoff: NewProbe(),
         Sync: NewProbe(), Rehoming: ActorRefs.Nobody, Reaper: ActorRefs.Nobody, ClusterJoin: NewProbe(),
-        RemoteCluster: ActorRefs.Nobody, Ring: NewProbe());
+        RemoteCluster: ActorRefs.Nobody, Watch: ActorRefs.Nobody, Ring: NewProbe());
 
     private protected ClusterView ViewOf(NodeWiring wiring, params NodeId[] reachable) => ViewOf(wiring, [Node2, Node3], reachable);
 
