@@ -129,6 +129,7 @@ internal sealed class NodeWiring : IMailboxes
         MachineKind.HintMailbox => Actors.Handoff,
         MachineKind.Sync => Actors.Sync,
         MachineKind.Rehoming => Actors.Rehoming,
+        MachineKind.Consensus => Actors.Consensus,
         MachineKind.Reaper => Actors.Reaper,
         MachineKind.Watch => Actors.Watch,
         _ => Actors.Lister,
@@ -157,5 +158,6 @@ internal sealed class NodeWiring : IMailboxes
 /// <summary>The actors of a node that other actors send messages to.</summary>
 internal sealed record NodeActors(
     IActorRef Peers, IActorRef ReplicaRouter, IActorRef Lister, IActorRef Coordinator, IActorRef Handoff, IActorRef Sync,
+    IActorRef Consensus,
     IActorRef Rehoming, IActorRef Reaper, IActorRef ClusterJoin, IActorRef RemoteCluster, IActorRef Watch,
     IActorRef Ring);

@@ -235,7 +235,7 @@ public sealed class ReplicaTrees(
         var bytes = 0L;
         foreach (var (key, stored) in page)
         {
-            if (!_isVerifying && _corrupt.Contains(key)) continue;
+            if ((!_isVerifying && _corrupt.Contains(key)) || IsConsistent(key, stored.Record)) continue;
             bytes += stored.Record.BodyBytes;
             TreeOf(key).Change(key, Record.Empty, stored.Record);
             _onRowScanned(key, stored.Record, now);
@@ -287,7 +287,7 @@ public sealed class ReplicaTrees(
         foreach (var (key, stored) in page)
         {
             listing.Cursor = key;
-            if (_corrupt.Contains(key)) continue;
+            if (_corrupt.Contains(key) || IsConsistent(key, stored.Record)) continue;
             if (!BelongsToTree(key, request.NVal) || !listing.Wants(MerkleTree.LeafOf(key, _view!.Ring.PartitionCount))) continue;
             listing.Entries.Add(new LeafEntry(key, VersionsHash.Of(stored.Record)));
             if (listing.Entries.Count >= Math.Clamp(request.Limit, 1, MaxPage)) break;
@@ -298,6 +298,10 @@ public sealed class ReplicaTrees(
         _listings.Dequeue();
         effects.Send(listing.From, new LeafGetReply(request.Id, TreeStatus.Ready, [.. listing.Entries], last));
     }
+
+    // Consistent rows are in no tree, and are hidden from the reaper and from expiry. Consensus maintains them.
+    private bool IsConsistent(Key key, Record record) =>
+        ConsistentRow.Is(key, record) || _view!.ConsistentTypeOf(key.Bucket) is not null;
 
     private MerkleTree TreeOf(Key key)
     {

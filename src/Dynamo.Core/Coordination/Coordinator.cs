@@ -32,7 +32,7 @@ public sealed class Coordinator : INodeMachine
     {
         _self = self;
         _settings = settings;
-        _node = new CoordinatingNode(self, settings, _localCodec = contexts);
+        _node = new CoordinatingNode(self, settings, _localCodec = contexts) { Tickets = new TicketIssuer(entropy) };
         Admission = new AdmissionControl(settings);
         Background = new BackgroundPace(settings);
         _nextId = entropy >> 16;
@@ -110,6 +110,9 @@ public sealed class Coordinator : INodeMachine
         {
             case ReapAsk ask:
                 effects.Send(from, ask.Refuse(IsBusyWith));
+                break;
+            case VoterRestarted restarted:
+                _node.Tickets.SetSession(restarted.Node, 0);
                 break;
             case ForwardPut forward:
                 OnForward(from, forward, now, effects);
@@ -288,7 +291,7 @@ public sealed class Coordinator : INodeMachine
 
     private InFlightRequest CreateInFlight(ClientRequest request, RequestOrigin origin) => request switch
     {
-        ConsistentWriteRequest or AcceptLossRequest => new InFlightUnserved(_node, origin),
+        GetRequest get when View?.ConsistentTypeOf(get.Key.Bucket) is not null => new InFlightConsistent(_node, origin, get),
         GetRequest get => new InFlightGet(_node, origin, get),
         OwnerReadRequest read => new InFlightOwnerRead(_node, origin, read),
         UpdateRequest update => new InFlightUpdate(_node, origin, update),
@@ -298,6 +301,8 @@ public sealed class Coordinator : INodeMachine
             new InFlightPut(_node, origin, "delete", new PutRequest(delete.Key, delete.Context, null, delete.Options)),
         IncrementRequest add =>
             new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
+        ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
+        AcceptLossRequest accept => new InFlightAcceptLoss(_node, origin, accept),
         MergeRequest merge => new InFlightMerge(_node, origin, merge),
         ListRequest list => new InFlightListing(_node, origin, list),
         // The host handles the paging steps; only the first reaches the coordinator.
@@ -421,6 +426,7 @@ public sealed class Coordinator : INodeMachine
         ReplicaDigestReply reply => reply.Id,
         CoordinateWriteReply reply => reply.Id,
         ReplicaPutReply reply => reply.Id,
+        ConsistentReply reply => reply.Id,
         ForwardAccepted accepted => accepted.Id,
         IncrementTicket ticket => ticket.Id,
         VersionReply reply => reply.Id,
@@ -440,6 +446,7 @@ public sealed class Coordinator : INodeMachine
         ForwardReply reply => OutcomeNames.Of(reply.Outcome),
         VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : TraceLabelOf(reply.Refusal, CopyState.Durable),
         ListPageReply or IndexPageReply => "page",
+        ConsistentReply reply => reply.Status == CallStatus.Done ? "chosen" : "rejected",
         OutlineGetReply => "outlines",
         _ => "accepted",
     };

@@ -23,12 +23,8 @@ internal sealed record ConsistentType(string Name, int NVal, NodeId Creator, ulo
     public static readonly ImmutableSortedDictionary<string, ConsistentType> None =
         ImmutableSortedDictionary.Create<string, ConsistentType>(StringComparer.Ordinal);
 
-    /// <summary>Returns the name of the metadata entry for one group's state. An empty entry means none.</summary>
+    /// <summary>Returns the name of the metadata entry for one group's state.</summary>
     public string GroupCell(PartitionId partition) => $"group/{partition.Index}/{Name}";
-
-    /// <summary>Returns whether a store holds the state of any of this type's groups.</summary>
-    public bool HasGroupsIn(INodeStore store, int partitionCount) => Enumerable.Range(0, partitionCount)
-        .Any(index => store.Cell(GroupCell(new PartitionId(index))) is { Length: > 0 });
 
     /// <summary>Returns a table in which the types are active and have the properties that their commits fix.</summary>
     /// <remarks>A consistent type supersedes an ordinary one that another node created at the same time.</remarks>

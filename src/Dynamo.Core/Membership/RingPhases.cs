@@ -112,8 +112,7 @@ internal static class RingPhases
     // A group without rows still needs this node's vote to choose its next voters.
     private static bool IsEmpty(INodeStore store, MembershipHistory history) =>
         store.HintOwners().Count == 0 && store.Partitions().Count == 0
-        && !history.Fold().Current.ConsistentTypes.Values
-            .Any(type => type.HasGroupsIn(store, history.Founding.PartitionCount));
+        && (history.Fold().Current.ConsistentTypes.IsEmpty || ConsensusDeparture.IsDrained(store));
 
     private static ulong DigestOf(RingVersion version) => version.Number == 0 ? 0 : version.Digest;
 

@@ -42,4 +42,7 @@ public enum MessageRoom
 
     /// <summary>The node's telemetry, which the runtime hosts outside the state machines.</summary>
     Telemetry,
+
+    /// <summary>The state machine for consistent buckets.</summary>
+    Consensus,
 }

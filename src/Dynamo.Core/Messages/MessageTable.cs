@@ -31,6 +31,28 @@ internal static class MessageTable
         ForwardIncrement => new(Tag.ForwardIncrement, 0, To.Coordinator, Request),
         IncrementTicket => new(Tag.IncrementTicket, 0, To.Coordinator, Request),
 
+        // Consistent buckets.
+        ConsistentCall => new(Tag.ConsistentCall, 6, To.Consensus, Request),
+        ConsistentReply => new(Tag.ConsistentReply, 6, To.Coordinator, Request),
+        PaxosPrepare => new(Tag.PaxosPrepare, 6, To.Consensus, Request),
+        PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
+        PaxosRead => new(Tag.PaxosRead, 6, To.Consensus, Request),
+        PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
+        TombstoneCheck => new(Tag.TombstoneCheck, 6, To.Consensus),
+        TombstoneCheckReply => new(Tag.TombstoneCheckReply, 6, To.Consensus),
+        TombstoneRemove => new(Tag.TombstoneRemove, 6, To.Consensus),
+        GroupStatus => new(Tag.GroupStatus, 6, To.Consensus),
+        ConfigurationVote => new(Tag.ConfigurationVote, 6, To.Consensus),
+        ConfigurationVoteReply => new(Tag.ConfigurationVoteReply, 6, To.Consensus),
+        RowsGet => new(Tag.RowsGet, 6, To.Consensus),
+        RowsReply => new(Tag.RowsReply, 6, To.Consensus),
+        VoterProbe => new(Tag.VoterProbe, 6, To.Consensus),
+        VoterProbeReply => new(Tag.VoterProbeReply, 6, To.Consensus),
+        GroupSurvey => new(Tag.GroupSurvey, 6, To.Consensus),
+        GroupSurveyReply => new(Tag.GroupSurveyReply, 6, To.Consensus),
+        AcceptLoss or RowDamaged => new(NodeLocal, 0, To.Consensus),
+        VoterRestarted => new(NodeLocal, 0, To.Coordinator),
+
         // Listings and secondary indexes.
         ListPage => new(Tag.ListPage, 0, To.Lister, Request),
         ListPageReply => new(Tag.ListPageReply, 0, To.Coordinator, Request),

@@ -31,6 +31,12 @@ public static partial class WireCodec
         if (tag == MessageTable.NodeLocal)
             throw new ArgumentException($"{message.GetType().Name} is a node-local message.", nameof(message));
         to.Byte((byte)tag);
+        if (IsConsensus(tag))
+        {
+            WriteConsensus(to, message);
+            return;
+        }
+
         switch (message)
         {
             case ReplicaGet m:
@@ -301,6 +307,7 @@ public static partial class WireCodec
             MessageTag.ReapRemove or MessageTag.ReapedIs or MessageTag.ReapedAsk or MessageTag.ReapedReply => RemovalMessage((MessageTag)tag, ref from),
             MessageTag.FenceIs => new FenceIs(Fence(ref from)),
             MessageTag.TreeDoubt => new TreeDoubt(Partition(ref from)),
+            var other when IsConsensus(other) => ReadConsensus(other, ref from),
             _ => null,
         };
         if (message is null) from.Fail($"No message has the tag {tag}.");

@@ -27,6 +27,7 @@ public sealed partial class DynamoNode
     private readonly ulong _watchSeed;
     private readonly bool _hasWatchState;
     private Mailbox? _watch;
+    private Mailbox? _consensus;
     private ulong _nextWrite;
     private bool _hasChangedStore;
 
@@ -421,6 +422,8 @@ public sealed partial class DynamoNode
 
         public void Send(MachineKind machine, NodeId from, Message message)
         {
+            // The consensus state machine starts with the first view that has a consistent type.
+            if (machine == MachineKind.Consensus && node._consensus is null) return;
             var mailbox = machine == MachineKind.HintMailbox ? node._hintMailboxes.GetValueOrDefault(from) : MailboxOf(machine);
             if (mailbox is not null)
                 node.Enqueue(mailbox, (m, now, effects) => m.OnMessage(from, message, now, effects));
@@ -446,6 +449,7 @@ public sealed partial class DynamoNode
             MachineKind.Coordinator => node._coordinator,
             MachineKind.Sync => node._sync,
             MachineKind.Rehoming => node._rehoming,
+            MachineKind.Consensus => node._consensus ??= node.Add(node._machines.CreateConsensus()),
             MachineKind.Reaper => node._reaper,
             MachineKind.Watch => node.WatchMailbox(),
             _ => node._lister,

@@ -42,6 +42,8 @@ internal sealed class NodeMachines(
 
     public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
 
+    public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy());
+
     public PageReader CreatePageReader() => new(self, store, settings);
 
     /// <summary>Creates the watch service. It takes its own seed, so that it does not affect the other seeds.</summary>
@@ -93,12 +95,15 @@ internal sealed class NodeMachines(
         foreach (var machine in (ReadOnlySpan<MachineKind>)
             [MachineKind.Coordinator, MachineKind.HintMailbox, MachineKind.Sync, MachineKind.Reaper, MachineKind.Rehoming, MachineKind.Gate])
             to.Send(machine, view);
+        if (!view.ConsistentTypes.IsEmpty) to.Send(MachineKind.Consensus, view);
         to.Send(MachineKind.Watch, view);
     }
 
     /// <summary>Forwards an observation to the state machines that react to it.</summary>
     public static void OnObserved(Observation observation, IMailboxes to)
     {
+        if (observation is Observation.CorruptRecord corrupt)
+            to.Send(MachineKind.Consensus, default, new RowDamaged(corrupt.Partition, corrupt.Key));
         if (observation is not Observation.HintStored hint) return;
         to.NotifyHintStored(MachineKind.HintMailbox, hint.Owner);
         to.NotifyHintStored(MachineKind.Rehoming, hint.Owner);
@@ -108,6 +113,7 @@ internal sealed class NodeMachines(
     {
         MessageRoom.Coordinator => MachineKind.Coordinator,
         MessageRoom.Sync => MachineKind.Sync,
+        MessageRoom.Consensus => MachineKind.Consensus,
         MessageRoom.Reaper => MachineKind.Reaper,
         MessageRoom.Lister => MachineKind.Lister,
         MessageRoom.Watch => MachineKind.Watch,
@@ -155,6 +161,9 @@ internal enum MachineKind
 
     /// <summary><see cref="WatchService"/>.</summary>
     Watch,
+
+    /// <summary><see cref="ConsensusMachine"/>.</summary>
+    Consensus,
 
     /// <summary><see cref="PageReader"/>.</summary>
     Lister,

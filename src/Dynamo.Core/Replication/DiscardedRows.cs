@@ -4,12 +4,17 @@ namespace Dynamo.Core;
 internal static class DiscardedRows
 {
     /// <summary>Reports each discarded row and has its Merkle trees rebuilt, so anti-entropy restores it.</summary>
-    public static void Report(NodeId self, INodeStore store, Effects effects)
+    /// <returns>The partitions of the rows.</returns>
+    public static IEnumerable<PartitionId> Report(NodeId self, INodeStore store, Effects effects)
     {
-        foreach (var (partition, key) in store.TakeDiscardedRows())
+        var discarded = store.TakeDiscardedRows();
+        foreach (var (partition, key) in discarded)
         {
             effects.Observe(new Observation.CorruptRecord(partition, key ?? Key.Of("?", "?")));
             effects.Send(self, new TreeDoubt(partition));
+            effects.Send(self, new RowDamaged(partition, Key: null));
         }
+
+        return discarded.Select(static row => row.Partition);
     }
 }

@@ -29,6 +29,8 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
 
     private WriteRefusal Merge(NodeId from, ReplicaPut put, ref MergeBatch batch, Instant now, Effects effects)
     {
+        if (node.IsConsistent(put.Key) || ConsistentRow.Is(put.Key, put.Record)) return WriteRefusal.Outdated;
+
         var hintOwners = HintOwnersFor(from, put);
         if (from != node.Self && node.View?.Rings is { IsSealed: true }) return WriteRefusal.Departed;
 

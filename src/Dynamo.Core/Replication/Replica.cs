@@ -131,6 +131,9 @@ public sealed class Replica : INodeMachine
             case ReplicaDigest digest:
                 _reader.OnGet(from, digest.Id, digest.Key, isDigest: true, mayBeDigest: false, effects);
                 break;
+            case CoordinateWrite write when _node.IsConsistent(write.Key):
+                effects.Send(from, ReplicaFailures.ReplyTo(write, ReplicaFailures.BucketIsConsistent)!);
+                break;
             case CoordinateWrite write:
                 _writer.OnWrite(from, write, now, effects);
                 break;

@@ -33,6 +33,9 @@ internal sealed class ReplicaContext(NodeId self, PartitionId partition, INodeSt
         }
     }
 
+    /// <summary>Returns whether a key is in a consistent bucket, whose rows only consensus may change.</summary>
+    public bool IsConsistent(Key key) => View?.ConsistentTypeOf(key.Bucket) is not null;
+
     public ImmutableArray<NodeId> OwnersOf(Key key) =>
         View!.Ring.PreferenceList(partition, View.PropertiesOf(key.Bucket).NVal);
 

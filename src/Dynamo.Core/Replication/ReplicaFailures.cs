@@ -3,6 +3,9 @@ namespace Dynamo.Core;
 /// <summary>The responses with which a replica reports that its store has failed.</summary>
 internal static class ReplicaFailures
 {
+    /// <summary>The error for a write that began before its bucket type was superseded by a consistent one.</summary>
+    public const string BucketIsConsistent = "The bucket is consistent, and accepts only consistent writes.";
+
     /// <summary>Returns the failure response to a request, or null if the sender expects none.</summary>
     public static Message? ReplyTo(Message request, string error) => request switch
     {

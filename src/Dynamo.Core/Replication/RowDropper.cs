@@ -38,7 +38,7 @@ internal sealed class RowDropper(ReplicaContext node, ReplicaRows rows, PendingW
         foreach (var (key, _) in page)
         {
             _cursor = key;
-            if (!node.OwnersOf(key).Contains(node.Self)) rows.Drop(key, changes, now);
+            if (!node.IsConsistent(key) && !node.OwnersOf(key).Contains(node.Self)) rows.Drop(key, changes, now);
         }
 
         if (changes.Count > 0) _pendingWriteIds.Add(writes.EnqueueWithoutResponse(changes, effects).Value);

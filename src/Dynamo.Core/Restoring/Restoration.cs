@@ -152,7 +152,8 @@ public sealed class Restoration
     {
         foreach (var row in _page)
         {
-            if (!_isRestorable[row.Partition.Index]) continue;
+            // A restored node is a new voter, and copies its consistent rows from the other voters.
+            if (!_isRestorable[row.Partition.Index] || ConsistentRow.Is(row.Key, row.Record)) continue;
             foreach (var owner in OwnersOf(row))
             {
                 var put = new ReplicaPut(

@@ -53,8 +53,10 @@ public sealed class MessageTableTests
     [Fact]
     public void Exactly_these_messages_can_serve_a_client_request() => Assert.Equal(
         "ChangesGet ChangesGetReply "
+        + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
-        + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply ReplicaDigest ReplicaDigestReply "
+        + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply "
+        + "PaxosAccept PaxosPrepare PaxosRead PaxosReply ReplicaDigest ReplicaDigestReply "
         + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 

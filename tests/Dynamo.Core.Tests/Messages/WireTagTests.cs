@@ -12,7 +12,7 @@ public class WireTagTests
         typeof(RowsChanged),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
-        typeof(AbroadSeen),
+        typeof(AbroadSeen), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
     ];
 
     [Fact]
@@ -50,6 +50,11 @@ public class WireTagTests
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55"
+            + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
+            + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
+            + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
+            + " RowsGet=112 RowsReply=113 VoterProbe=114 VoterProbeReply=115"
+            + " GroupSurvey=116 GroupSurveyReply=117"
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151",
@@ -91,6 +96,9 @@ public class WireTagTests
             new RequestsEnded(1),
             new DropRows(default),
             new AbroadSeen(null),
+            new AcceptLoss(default, "t", default),
+            new RowDamaged(default, null),
+            new VoterRestarted(default),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

@@ -170,6 +170,9 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public ContextCodec Contexts { get; set; } = contexts;
 
+    /// <summary>The source of tickets for consistent writes.</summary>
+    public required TicketIssuer Tickets { get; init; }
+
     /// <summary>The latest cluster view. No request starts while it is null.</summary>
     public ClusterView? View { get; set; }
 }

@@ -1,0 +1,134 @@
+namespace Dynamo.Core;
+
+/// <summary>The state machine for a node's consistent buckets, which routes inputs to its groups and tasks.</summary>
+/// <remarks>
+/// It is the only code that changes a consistent row. Without a consistent type or a voter id it does nothing.
+/// Its memory runs ahead of the store, so after a failed write it discards everything and reloads, as in a restart.
+/// docs/design/consistent-keys.md describes the protocol.
+/// </remarks>
+internal sealed class ConsensusMachine : INodeMachine
+{
+    private static readonly TimeSpan ReloadDelay = TimeSpan.FromMilliseconds(500);
+
+    private readonly Prng _random;
+    private readonly UsedTickets _tickets = new();
+    private ConsensusNode _node;
+    private GroupTable _groups;
+    private long _failedTransactions;
+
+    /// <summary>Creates the state machine. <paramref name="entropy"/> must differ on each start.</summary>
+    public ConsensusMachine(NodeId self, INodeStore store, NodeSettings settings, ulong entropy)
+    {
+        _random = new Prng(entropy);
+        _node = new ConsensusNode(self, store, settings, session: _random.Next() | 1, _random.Next());
+        _groups = new GroupTable(_node);
+    }
+
+    public Instant Deadline => _node.Scheduler.Deadline;
+
+    public void OnView(ClusterView view, Instant now, Effects effects)
+    {
+        if (view.ConsistentTypes.IsEmpty || view.VoterId == 0) return;
+        BeginStep(now, effects);
+        _node.View = view;
+        _groups.OnView();
+    }
+
+    public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        BeginStep(now, effects);
+        switch (message)
+        {
+            case IConsensusResponse response:
+                _node.Scheduler.Find(response.Id)?.OnResponse(from, message);
+                break;
+            case ConsistentCall call:
+                OnCall(from, call);
+                break;
+            case PaxosRead read when GroupForVote(from, read.Id, read.Key) is { } group:
+                group.Acceptor.OnRead(from, read);
+                break;
+            case PaxosAccept accept when GroupForVote(from, accept.Id, accept.Key) is { } group:
+                group.Acceptor.OnAccept(from, accept);
+                break;
+            case PaxosPrepare prepare when GroupForVote(from, prepare.Id, prepare.Key) is { } group:
+                group.Acceptor.OnPrepare(from, prepare);
+                break;
+            case IGroupMessage addressed:
+                _groups.Find(addressed.Group)?.OnMessage(from, message);
+                break;
+            default:
+                _groups.OnMessage(from, message);
+                break;
+        }
+
+        _node.Scheduler.DropOutdated();
+    }
+
+    public void OnTime(Instant now, Effects effects)
+    {
+        BeginStep(now, effects);
+        _node.Scheduler.RunDue(now);
+    }
+
+    public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
+    {
+        BeginStep(now, effects);
+        if (!_node.TryComplete(id, out var onDurable)) return;
+        if (result.Ok)
+        {
+            onDurable?.Invoke();
+            return;
+        }
+
+        effects.Observe(new Observation.StoreFailed(result.Error!));
+        Reload();
+    }
+
+    private void BeginStep(Instant now, Effects effects)
+    {
+        (_node.Now, _node.Effects) = (now, effects);
+
+        // The store discards pending writes before it reports their failure.
+        var failures = _node.Store.FailedTransactions;
+        if (failures != _failedTransactions && _node.HasPendingWrites) Reload();
+        _failedTransactions = failures;
+    }
+
+    private void Reload()
+    {
+        var (old, oldGroups) = (_node, _groups);
+        oldGroups.AbortOperations();
+        _node = new ConsensusNode(old.Self, old.Store, old.Settings, old.Session, _random.Next())
+        {
+            View = old.View,
+            Now = old.Now,
+            Effects = old.Effects,
+        };
+        _groups = new GroupTable(_node, oldGroups.DamageReports);
+        _groups.WakeAfter(ReloadDelay);
+    }
+
+    private void OnCall(NodeId from, ConsistentCall call)
+    {
+        if (call.Operation.IsWrite && call.Ticket.Session != _node.Session)
+        {
+            _node.Send(from, call.Reply(CallStatus.WrongSession, _node.Session));
+            return;
+        }
+
+        // A rejection uses up the ticket too, because the coordinator then sends the write elsewhere.
+        if (call.Operation.IsWrite && !_tickets.TryUse(from, call.Ticket)) return;
+
+        var pending = new PendingOperation(from, call, _node.Now + call.Remaining);
+        if (_groups.Find(call.Key) is { } group) group.Proposer.Start(call.Key, pending);
+        else pending.Respond(_node, CallStatus.NotVoter);
+    }
+
+    private ConsensusGroup? GroupForVote(NodeId from, RequestId id, Key key)
+    {
+        var group = _groups.Find(key);
+        if (group is null) _node.Send(from, PaxosReply.Abstention(id));
+        return group;
+    }
+}

@@ -1,0 +1,114 @@
+namespace Dynamo.Core;
+
+/// <summary>The state that all groups of a node share, and the time and effects of the current step.</summary>
+/// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
+internal sealed class ConsensusNode
+{
+    private const int MaxRowRequests = 32, MaxReconfigurations = 32, MaxBackgroundRounds = 256;
+
+    private readonly Dictionary<WriteId, Action?> _pendingWrites = [];
+    private readonly Prng _random;
+    private ulong _lastWriteId;
+
+    public ConsensusNode(NodeId self, INodeStore store, NodeSettings settings, ulong session, ulong entropy)
+    {
+        (Self, Store, Settings, Session, _random) = (self, store, settings, session, new Prng(entropy));
+        _lastWriteId = _random.Next() >> 8;
+        Scheduler = new ConsensusScheduler(_random.Next());
+        RowRequests = new ConcurrencyLimit(this, MaxRowRequests);
+        Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
+    }
+
+    public NodeId Self { get; }
+
+    public INodeStore Store { get; }
+
+    public NodeSettings Settings { get; }
+
+    /// <summary>A random, nonzero id of this process; see <see cref="WriteTicket"/>.</summary>
+    public ulong Session { get; }
+
+    public ClusterView View { get; set; } = null!;
+
+    public Instant Now { get; set; }
+
+    public Effects Effects { get; set; } = null!;
+
+    public ConsensusScheduler Scheduler { get; }
+
+    public ChosenBallots ChosenBallots { get; } = new();
+
+    /// <summary>The limit on requests for pages of rows, which bounds their memory.</summary>
+    public ConcurrencyLimit RowRequests { get; }
+
+    /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
+    public ConcurrencyLimit Reconfigurations { get; }
+
+    /// <summary>The number of queued rounds that no client waits for.</summary>
+    public int BackgroundRounds { get; set; }
+
+    public bool MayStartBackgroundRound => BackgroundRounds < MaxBackgroundRounds;
+
+    public Voter Voter => new(Self, View.VoterId);
+
+    public bool HasPendingWrites => _pendingWrites.Count > 0;
+
+    public bool IsStoreOverloaded => Store.Backlog >= Settings.MaxStoreBacklog;
+
+    public void Send(NodeId to, Message message) => Effects.Send(to, message);
+
+    /// <summary>Sends a request to the reachable voters, including this node, and returns the count to fill.</summary>
+    public VoteCount Broadcast(GroupConfiguration configuration, Message message)
+    {
+        var votes = new VoteCount(configuration);
+        for (var i = 0; i < configuration.Voters.Length; i++)
+        {
+            if (!IsReachable(configuration.Voters[i].Node)) continue;
+            votes.Expect(i);
+            Send(configuration.Voters[i].Node, message);
+        }
+
+        return votes;
+    }
+
+    /// <summary>Writes changes, and runs an action once they and all earlier ones are durable.</summary>
+    public void Write(IReadOnlyList<StoreChange> changes, Action? onDurable = null)
+    {
+        var id = new WriteId(++_lastWriteId);
+        _pendingWrites.Add(id, onDurable);
+        Effects.Write(id, changes);
+    }
+
+    /// <summary>Ends a write. Returns false if it was started before the last failure.</summary>
+    public bool TryComplete(WriteId id, out Action? onDurable) => _pendingWrites.Remove(id, out onDurable);
+
+    /// <summary>Returns whether to send to a node. The view does not track nodes that have left both rings.</summary>
+    public bool IsReachable(NodeId node) =>
+        node == Self || View.IsReachable(node) || View.Rings?.Leaving.Contains(node) == true;
+
+    public bool ReachesMajority(GroupConfiguration configuration)
+    {
+        var reachable = 0;
+        foreach (var voter in configuration.Voters)
+            if (IsReachable(voter.Node)) reachable++;
+        return reachable >= configuration.Majority;
+    }
+
+    /// <summary>Returns the time to wait for the voters' responses to a message of the given size in bytes.</summary>
+    public TimeSpan TimeoutFor(GroupConfiguration configuration, long bytes = 0) =>
+        Settings.TimeoutFor(bytes) + RoundTripTo(configuration);
+
+    /// <summary>Returns the time after which a voter counts as slow, if there is an alternative to waiting.</summary>
+    public TimeSpan HedgeDelay(GroupConfiguration configuration) =>
+        (Settings.ReplicaTimeout / 10) + RoundTripTo(configuration);
+
+    /// <summary>Returns a random delay that doubles with each failure, from half its limit to the limit.</summary>
+    public TimeSpan Backoff(int failures, TimeSpan first, TimeSpan max) =>
+        Jitter(TimeSpan.FromTicks(Math.Min(first.Ticks << Math.Min(failures, 16), max.Ticks)));
+
+    /// <summary>Returns a random time between half of a delay and all of it.</summary>
+    public TimeSpan Jitter(TimeSpan delay) => delay * ((512 + _random.Below(512)) / 1024.0);
+
+    private TimeSpan RoundTripTo(GroupConfiguration configuration) =>
+        View.Ways.IsEmpty ? TimeSpan.Zero : configuration.Voters.Max(voter => View.WayTo(voter.Node));
+}

@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>One node's part in a group: its durable state, and the activity that its role requires.</summary>
+/// <remarks>
+/// A role ends as soon as the next one is set, and the next one begins when that is durable. A node therefore stops
+/// voting in an epoch before any other node can learn that it has.
+/// Source: Lamport, Malkhi and Zhou, Stoppable Paxos (2008) and Vertical Paxos (2009).
+/// </remarks>
+internal sealed class ConsensusGroup
+{
+    private readonly ConsensusNode _node;
+    private readonly string _metadataName;
+    private ConsensusTask? _transfer;
+
+    public ConsensusGroup(
+        ConsensusNode node, VoterDirectory voters, ConsistentType type, PartitionId partition, GroupState state)
+    {
+        (_node, _metadataName) = (node, type.GroupCell(partition));
+        (Type, Id, State) = (type, new GroupId(type.Name, partition), state);
+        Rows = new GroupRows(node, this);
+        Acceptor = new Acceptor(node, this);
+        Proposer = new Proposer(node, this);
+        Reaper = new TombstoneReaper(node, this);
+        Comparison = new VoterComparison(node, this);
+        Reconfigurer = new Reconfigurer(node, this, voters);
+        Peers = new GroupPeers(node, this);
+    }
+
+    public ConsistentType Type { get; }
+
+    public GroupId Id { get; }
+
+    /// <summary>The latest state, which may not be durable yet.</summary>
+    public GroupState State { get; private set; }
+
+    /// <summary>Whether the current role is durable, so that the node may act on it.</summary>
+    public bool HasResumed { get; private set; }
+
+    public GroupConfiguration Configuration => State.Report.Configuration;
+
+    public GroupRole Role => State.Report.Role;
+
+    public int VoterIndex => Configuration.IndexOf(_node.Self);
+
+    public bool IsActive => HasResumed && Role == GroupRole.Active;
+
+    /// <summary>Whether the node proposes and votes on keys.</summary>
+    public bool IsServing => IsActive && Configuration.Epoch > 0;
+
+    public GroupRows Rows { get; }
+
+    public Acceptor Acceptor { get; }
+
+    public Proposer Proposer { get; }
+
+    public TombstoneReaper Reaper { get; }
+
+    public VoterComparison Comparison { get; }
+
+    public Reconfigurer Reconfigurer { get; }
+
+    public GroupPeers Peers { get; }
+
+    /// <summary>The partition's owners in the ring that the group should follow.</summary>
+    public ImmutableArray<NodeId> Owners =>
+        GroupConfiguration.TargetRingOf(_node.View).Ring.PreferenceList(Id.Partition, Type.NVal);
+
+    public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;
+
+    /// <summary>Returns whether a node is a voter, or is named in a configuration that may still be chosen.</summary>
+    public bool Needs(NodeId node) => Role != GroupRole.None
+        && (Configuration.IndexOf(node) >= 0 || State.Next.Value?.IndexOf(node) >= 0 || Reconfigurer.Proposes(node));
+
+    public void OnMessage(NodeId from, Message message)
+    {
+        switch (message)
+        {
+            case GroupStatus status:
+                Learn(status.Report.Configuration);
+                Peers.OnStatus(from, status);
+                break;
+            case ConfigurationVote vote:
+                Reconfigurer.OnVoteRequest(from, vote);
+                break;
+            case RowsGet get:
+                Learn(get.Configuration);
+                if (Rows.Respond(get) is { } reply) SendWhenDurable(from, reply);
+                break;
+            case TombstoneCheck check:
+                Acceptor.OnTombstoneCheck(from, check);
+                break;
+            case TombstoneRemove remove:
+                Acceptor.OnTombstoneRemove(remove);
+                break;
+        }
+    }
+
+    /// <summary>Adopts a chosen configuration if it is later than the current one.</summary>
+    public void Learn(GroupConfiguration configuration)
+    {
+        if (configuration.Epoch > Configuration.Epoch) ChangeRole(State.Adopt(configuration, _node.Voter));
+    }
+
+    public void OnDamage() => ChangeRole(State.AfterDamage());
+
+    /// <summary>Ends the current role, and begins that of the given state once it is durable.</summary>
+    public void ChangeRole(GroupState state)
+    {
+        if (state.Report == State.Report) return;
+
+        var (before, after) = (State.Report, state.Report);
+        (State, HasResumed) = (state, false);
+        _transfer?.Stop();
+        _transfer = null;
+        Reaper.Stop();
+        Comparison.Stop();
+        Reconfigurer.OnRoleChanged();
+        Peers.OnRoleChanged(isNewEpoch: after.Configuration.Epoch != before.Configuration.Epoch);
+        Proposer.Interrupt(staysVoter: after.Role is GroupRole.Syncing or GroupRole.Active);
+        Save(state, [], () =>
+        {
+            if (ReferenceEquals(State.Report, after)) Resume();
+        });
+    }
+
+    /// <summary>Writes the state, and other changes in the same transaction.</summary>
+    public void Save(GroupState state, IReadOnlyList<StoreChange> changes, Action? onDurable = null)
+    {
+        State = state;
+        _node.Write([.. changes, new StoreChange.PutCell(_metadataName, state.Encode())], onDurable);
+    }
+
+    /// <summary>Sends a message that reveals the current role, once that role is durable.</summary>
+    public void SendWhenDurable(NodeId to, Message message)
+    {
+        if (HasResumed) _node.Send(to, message);
+        else _node.Write([], () => _node.Send(to, message));
+    }
+
+    /// <summary>Starts the activity of the current role, which must be durable.</summary>
+    public void Resume()
+    {
+        HasResumed = true;
+        _transfer = Role switch
+        {
+            GroupRole.Clearing or GroupRole.Discarding => new RowRemoval(_node, this),
+            GroupRole.Syncing => new GroupSync(_node, this),
+            _ => null,
+        };
+        _transfer?.WakeAt(_node.Now);
+        if (IsServing) Comparison.ScheduleSoon();
+        Review();
+    }
+
+    /// <summary>Reconsiders what to do after a change in the ring, in reachability or in a peer's state.</summary>
+    public void Review()
+    {
+        if (!HasResumed || Role == GroupRole.None) return;
+        Reconfigurer.Review();
+        Reaper.Review();
+        (_transfer as GroupSync)?.Review();
+        Peers.Review();
+    }
+}

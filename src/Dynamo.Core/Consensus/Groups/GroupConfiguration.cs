@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The keys of one consistent type in one partition, which share their voters.</summary>
+internal readonly record struct GroupId(string Type, PartitionId Partition);
+
+/// <summary>A node together with the id of its store. After a disk loss or a restore it is another voter.</summary>
+internal readonly record struct Voter(NodeId Node, ulong Id)
+{
+    /// <summary>The voter's name in the clock of a <see cref="ConsistentRow"/>.</summary>
+    public ReplicaId Replica => new(Node, Id);
+}
+
+/// <summary>The voters of a group during one epoch.</summary>
+/// <param name="Epoch">The number of the configuration. Epoch 0 serves no requests.</param>
+/// <param name="RingNumber">The ring whose owners the voters are.</param>
+/// <param name="Voters">The voters, in the order of their indexes in ballots.</param>
+/// <param name="Sources">The nodes from which the voters copy the rows: normally the previous epoch's voters.</param>
+/// <param name="IsForced">Whether an administrator imposed it after a loss. All members are then sources.</param>
+internal sealed record GroupConfiguration(
+    int Epoch, int RingNumber, ImmutableArray<Voter> Voters, ImmutableArray<NodeId> Sources, bool IsForced = false)
+{
+    private const int MaxSources = ushort.MaxValue;
+
+    public int Majority => (Voters.Length / 2) + 1;
+
+    /// <summary>The number of sources whose rows together contain every chosen value.</summary>
+    public int SourcesNeeded => IsForced ? Sources.Length : (Sources.Length / 2) + 1;
+
+    public IEnumerable<NodeId> Nodes => Voters.Select(static voter => voter.Node);
+
+    /// <summary>Returns epoch 0, whose only voter is the node that created the type.</summary>
+    public static GroupConfiguration Initial(ConsistentType type) =>
+        new(0, 0, [new Voter(type.Creator, type.CreatorVoterId)], []);
+
+    /// <summary>Returns the ring whose owners should vote: the pending one as soon as all nodes know it.</summary>
+    public static (int Number, Ring Ring) TargetRingOf(ClusterView view) => view.Rings switch
+    {
+        { Next: { } next, MayTransfer: true } => (next.Number, next.Ring),
+        { Settled: var settled } => (settled.Number, settled.Ring),
+        null => (0, view.Ring),
+    };
+
+    public static GroupConfiguration Read(ref WireReader from)
+    {
+        var (epoch, ring) = (from.Count(Ballot.MaxEpoch), from.Count(int.MaxValue));
+        var voters = ImmutableArray.CreateBuilder<Voter>();
+        for (var left = from.Count(ConsistentType.MaxNVal); left > 0 && !from.Failed; left--)
+            voters.Add(new Voter(from.Node(), from.Fixed64()));
+        if (voters.Count == 0) from.Fail("A group has no voters.");
+
+        var sources = ImmutableArray.CreateBuilder<NodeId>();
+        for (var left = from.Count(MaxSources); left > 0 && !from.Failed; left--) sources.Add(from.Node());
+        return new GroupConfiguration(epoch, ring, voters.DrainToImmutable(), sources.DrainToImmutable(), from.Bool());
+    }
+
+    public void Write(WireWriter to)
+    {
+        to.Count(Epoch);
+        to.Count(RingNumber);
+        to.Count(Voters.Length);
+        foreach (var (node, id) in Voters)
+        {
+            to.Text(node.Name);
+            to.Fixed64(id);
+        }
+
+        to.Count(Sources.Length);
+        foreach (var source in Sources) to.Text(source.Name);
+        to.Bool(IsForced);
+    }
+
+    /// <summary>Returns the index of the voter on a node, or -1 if there is none.</summary>
+    public int IndexOf(NodeId node)
+    {
+        for (var i = 0; i < Voters.Length; i++)
+            if (Voters[i].Node == node) return i;
+        return -1;
+    }
+
+    public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters) =>
+        new(Epoch + 1, ringNumber, voters, [.. Nodes]);
+
+    public bool Equals(GroupConfiguration? other) =>
+        other is not null && (Epoch, RingNumber, IsForced) == (other.Epoch, other.RingNumber, other.IsForced)
+        && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources);
+
+    public override int GetHashCode() => Epoch;
+
+    public override string ToString() => $"epoch {Epoch} [{string.Join(", ", Nodes)}]{(IsForced ? " forced" : "")}";
+}

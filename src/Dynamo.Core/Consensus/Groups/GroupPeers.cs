@@ -1,0 +1,76 @@
+namespace Dynamo.Core;
+
+/// <summary>Spreads a group's configuration, and tracks the roles that other nodes report in its epoch.</summary>
+/// <remarks>
+/// The status is repeated until each reachable node concerned has responded. After that it is repeated only while this
+/// node waits for the others to act, so a settled group sends nothing.
+/// </remarks>
+internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+{
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<NodeId, GroupRole> _roles = [];
+    private int _repeats;
+
+    private bool IsWaiting =>
+        group.Role is GroupRole.Retired or GroupRole.Syncing or GroupRole.Resigned || group.Reconfigurer.IsNeeded;
+
+    // The owners are included because all the nodes of an old configuration may be gone.
+    private IEnumerable<NodeId> Recipients => group.Configuration.Nodes.Union(group.Configuration.Sources)
+        .Union(group.Owners)
+        .Where(peer => peer != Node.Self && Node.IsReachable(peer) && (IsWaiting || !_roles.ContainsKey(peer)));
+
+    public bool HasResigned(NodeId voter) => _roles.GetValueOrDefault(voter) == GroupRole.Resigned;
+
+    public void OnRoleChanged(bool isNewEpoch)
+    {
+        Stop();
+        _repeats = 0;
+        if (isNewEpoch) _roles.Clear();
+    }
+
+    public void OnStatus(NodeId from, GroupStatus status)
+    {
+        var report = status.Report;
+        if (status.WantsReply) SendStatus(from, wantsReply: false);
+        if (report.Configuration.Epoch != group.Configuration.Epoch) return;
+
+        // Messages may be reordered, and a voter never returns from Active or Resigned to an earlier role.
+        if (_roles.TryGetValue(from, out var known) && known >= report.Role) return;
+        _roles[from] = report.Role;
+        group.Review();
+    }
+
+    public void SendStatus(NodeId to, bool wantsReply) =>
+        group.SendWhenDurable(to, new GroupStatus(group.Id, group.State.Report, wantsReply));
+
+    public void Review()
+    {
+        if (group.Role == GroupRole.Retired && AreVotersIndependent())
+            group.ChangeRole(group.State.WithRole(GroupRole.Discarding, isSource: false));
+        else if (Recipients.Any())
+            WakeBy(Node.Now + (_repeats == 0 ? TimeSpan.Zero : Node.Settings.ReplicaTimeout));
+    }
+
+    public override void OnTimer()
+    {
+        List<NodeId> recipients = [.. Recipients];
+        foreach (var peer in recipients) SendStatus(peer, wantsReply: true);
+        if (recipients.Count > 0) WakeAfter(Node.Backoff(_repeats++, Node.Settings.ReplicaTimeout, MaxInterval));
+    }
+
+    // A majority is active, and no reachable voter is still copying. One that returns can copy from an active voter.
+    private bool AreVotersIndependent()
+    {
+        var active = 0;
+        foreach (var voter in group.Configuration.Nodes)
+        {
+            if (voter == Node.Self) continue;
+            var role = _roles.GetValueOrDefault(voter, GroupRole.Syncing);
+            if (role == GroupRole.Active) active++;
+            else if (role is GroupRole.Clearing or GroupRole.Syncing && Node.IsReachable(voter)) return false;
+        }
+
+        return active >= group.Configuration.Majority;
+    }
+}

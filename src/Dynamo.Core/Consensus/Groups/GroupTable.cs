@@ -1,0 +1,144 @@
+namespace Dynamo.Core;
+
+/// <summary>A node's groups, one per consistent type and partition, and the activities that span them.</summary>
+/// <remarks>Its timer loads the groups that are missing. A group whose state cannot be read takes no part.</remarks>
+internal sealed class GroupTable : ConsensusTask
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly SortedDictionary<string, ConsensusGroup?[]> _byType = new(StringComparer.Ordinal);
+    private readonly ConsensusDeparture _departure;
+    private readonly VoterDirectory _voters;
+
+    public GroupTable(ConsensusNode node, List<RowDamaged>? damageReports = null)
+        : base(node)
+    {
+        DamageReports = damageReports ?? [];
+        _voters = new VoterDirectory(node, ReviewAll, OnPeerReturned);
+        _departure = new ConsensusDeparture(node, this);
+    }
+
+    /// <summary>The reports of discarded rows that are not durably recorded yet. No read would find them again.</summary>
+    public List<RowDamaged> DamageReports { get; }
+
+    /// <summary>Whether every group of every type is loaded.</summary>
+    public bool IsLoaded { get; private set; }
+
+    public IEnumerable<ConsensusGroup> All => _byType.Values.SelectMany(static groups => groups).OfType<ConsensusGroup>();
+
+    public ConsensusGroup? Find(GroupId id) =>
+        _byType.TryGetValue(id.Type, out var groups) && id.Partition.Index < groups.Length
+            ? groups[id.Partition.Index]
+            : null;
+
+    public ConsensusGroup? Find(Key key) => _byType.Count > 0 && Node.View.ConsistentTypeOf(key.Bucket) is { } type
+        ? Find(new GroupId(type.Name, Node.View.Ring.PartitionOf(key)))
+        : null;
+
+    public void OnView()
+    {
+        if (_byType.Count < Node.View.ConsistentTypes.Count)
+        {
+            IsLoaded = false;
+            if (DueAt == Instant.Never) WakeAt(Node.Now);
+        }
+
+        if (_byType.Count == 0) return;
+        _voters.OnView();
+        _departure.OnView();
+        ReviewAll();
+    }
+
+    // The barrier ensures that the state which is read is durable.
+    public override void OnTimer() => Node.Write([], Load);
+
+    public void OnMessage(NodeId from, Message message)
+    {
+        switch (message)
+        {
+            case VoterProbe probe when _byType.Count > 0:
+                _voters.OnProbe(from, probe.Session);
+                var isNeeded = Node.View.Rings?.Leaving.Contains(from) != true || !IsLoaded
+                    || All.Any(group => group.Needs(from));
+                Node.Send(from, new VoterProbeReply(probe.Id, Node.View.VoterId, isNeeded));
+                break;
+            case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
+                var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
+                var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. page.Select(g => g!.State.Report)]);
+                Node.Write([], () => Node.Send(from, reply));
+                break;
+            case AcceptLoss accept when IsLoaded && Node.View.ConsistentTypes.TryGetValue(accept.Type, out var type):
+                new LossRecovery(Node, type, accept).OnTimer();
+                break;
+            case AcceptLoss accept:
+                Node.Send(from, new ForwardReply(accept.Id, LossRecovery.NotLoaded(Node.Self)));
+                break;
+            case RowDamaged { Key: { } key }:
+                Find(key)?.Rows.Verify(key);
+                break;
+            case RowDamaged discarded:
+                OnRowDiscarded(discarded);
+                break;
+        }
+    }
+
+    /// <summary>Fails the operations in flight, before the groups are reloaded.</summary>
+    public void AbortOperations()
+    {
+        foreach (var group in All) group.Proposer.Interrupt(staysVoter: false);
+    }
+
+    // The key of a discarded row is not reliable, so any type of its partition may have lost a row.
+    private void OnRowDiscarded(RowDamaged report)
+    {
+        if (Node.View is null) return;
+        if (!DamageReports.Contains(report)) DamageReports.Add(report);
+        foreach (var type in _byType.Keys) Find(new GroupId(type, report.Partition))?.OnDamage();
+        if (IsLoaded) Node.Write([], () => DamageReports.Remove(report));
+    }
+
+    private void Load()
+    {
+        List<ConsensusGroup> loaded = [];
+        IsLoaded = true;
+        foreach (var type in Node.View.ConsistentTypes.Values)
+        {
+            if (!_byType.TryGetValue(type.Name, out var groups))
+                _byType.Add(type.Name, groups = new ConsensusGroup?[Node.View.Ring.PartitionCount]);
+            for (var p = 0; p < groups.Length; p++)
+                if (groups[p] is null && (groups[p] = TryLoad(type, new PartitionId(p))) is { } group) loaded.Add(group);
+        }
+
+        if (!IsLoaded) WakeAfter(RetryDelay);
+        _voters.OnView();
+        _departure.OnView();
+        foreach (var group in loaded) group.Resume();
+        foreach (var report in DamageReports.ToArray()) OnRowDiscarded(report);
+    }
+
+    private ConsensusGroup? TryLoad(ConsistentType type, PartitionId partition)
+    {
+        try
+        {
+            var state = GroupState.Load(Node.Store, type, partition, Node.Voter);
+            return new ConsensusGroup(Node, _voters, type, partition, state);
+        }
+        catch (StoreFailedException fault)
+        {
+            if (IsLoaded) Node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            IsLoaded = false;
+            return null;
+        }
+    }
+
+    private void ReviewAll()
+    {
+        foreach (var group in All) group.Review();
+    }
+
+    private void OnPeerReturned(NodeId peer)
+    {
+        foreach (var group in All)
+            if (group.IsServing && group.Configuration.IndexOf(peer) >= 0) group.Comparison.ScheduleSoon();
+    }
+}

@@ -1,0 +1,134 @@
+namespace Dynamo.Core;
+
+/// <summary>Executes an administrator's decision to restart the groups of a type that have lost their majority.</summary>
+/// <remarks>
+/// It surveys all members, forces a configuration on each lost group, and repeats the survey until every group serves.
+/// A forced configuration merges the rows of all members, so it loses only what none of them has.
+/// </remarks>
+internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, AcceptLoss request) : ConsensusTask(node)
+{
+    private static readonly Instant EpochOrigin = new(1_767_225_600_000_000); // 2026-01-01T00:00:00Z
+
+    private readonly Instant _deadline = node.Now + request.Remaining;
+    private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
+
+    // By partition: the epoch in which the previous survey found the group lost, and the configuration forced on it.
+    private readonly Dictionary<int, int> _lostIn = [];
+    private readonly Dictionary<int, GroupConfiguration> _forced = [];
+    private int _firstPartition;
+    private int _notServing;
+
+    public static NotReady NotLoaded(NodeId self) =>
+        new($"{self} cannot read the state of its consistent types at present. Try another node.");
+
+    public override void OnTimer()
+    {
+        List<NodeId> members = [.. Node.View.Peers.Append(Node.Self)];
+        if (members.Where(member => !Node.IsReachable(member)).ToList() is [_, ..] unreachable)
+        {
+            Finish(new NotReady($"A loss can be accepted only while every member is reachable, because any may hold "
+                + $"surviving data. Start or remove {string.Join(", ", unreachable)} first."));
+        }
+        else if (Node.Now >= _deadline)
+        {
+            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request."));
+        }
+        else
+        {
+            _members.Clear();
+            var survey = new GroupSurvey(NewRequest(), new GroupId(type.Name, new PartitionId(_firstPartition)));
+            foreach (var member in members)
+            {
+                _members.Add(member, null);
+                Node.Send(member, survey);
+            }
+
+            WakeAt(Instant.Min(_deadline, Node.Now + (Node.Settings.ReplicaTimeout * 4)));
+        }
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        var partitions = Node.View.Ring.PartitionCount;
+        var count = Math.Min(GroupSurvey.PageSize, partitions - _firstPartition);
+        if (response is not GroupSurveyReply reply || reply.Reports.Length != count || !_members.ContainsKey(from)) return;
+        _members[from] = reply;
+        if (_members.ContainsValue(null)) return;
+
+        ForgetRequest();
+        for (var i = 0; i < count; i++) Examine(i);
+        _firstPartition = (_firstPartition + count) % partitions;
+        if (_firstPartition > 0)
+        {
+            OnTimer();
+        }
+        else if (_notServing == 0)
+        {
+            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []));
+        }
+        else
+        {
+            _notServing = 0;
+            WakeAt(Instant.Min(_deadline, Node.Now + Node.Settings.ReplicaTimeout));
+        }
+    }
+
+    private void Examine(int offset)
+    {
+        var partition = _firstPartition + offset;
+        var reports = _members.ToDictionary(static member => member.Key, member => member.Value!.Reports[offset]);
+        var latest = reports.Values.Select(static report => report.Configuration).MaxBy(static c => c.Epoch)!;
+
+        // The roles of the voters that still have their store. One that has not learned the epoch yet will sync.
+        List<GroupRole> roles =
+        [
+            .. latest.Voters.Where(voter => _members.GetValueOrDefault(voter.Node)?.VoterId == voter.Id)
+                .Select(voter => reports[voter.Node])
+                .Select(report => report.Configuration.Equals(latest) ? report.Role : GroupRole.Syncing),
+        ];
+        if (latest.Epoch > 0 && roles.Count(static role => role == GroupRole.Active) >= latest.Majority) return;
+        _notServing++;
+
+        var canSync = roles.Contains(GroupRole.Active) || (latest.IsForced
+            ? latest.Equals(_forced.GetValueOrDefault(partition))
+            : latest.Sources.Count(source => IsSource(reports.GetValueOrDefault(source), latest)) >= latest.SourcesNeeded);
+        if (canSync && roles.Count(static role => role != GroupRole.Resigned) >= latest.Majority)
+        {
+            _lostIn.Remove(partition);
+            return;
+        }
+
+        // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
+        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) Force(new PartitionId(partition), latest);
+        _lostIn[partition] = latest.Epoch;
+    }
+
+    private static bool IsSource(GroupReport? report, GroupConfiguration latest) => report is not null
+        && (report.Configuration.Epoch == latest.Epoch ? report.IsSource
+            : report.Configuration.Epoch == latest.Epoch - 1 && report.Role == GroupRole.Active);
+
+    private void Force(PartitionId partition, GroupConfiguration latest)
+    {
+        var (ringNumber, ring) = GroupConfiguration.TargetRingOf(Node.View);
+        var owners = ring.PreferenceList(partition, type.NVal);
+
+        // The next epoch may have been chosen already, and the lost stores may have known later ones. Counting the
+        // minutes overtakes those too, so that versions keep growing.
+        var epoch = (int)Math.Clamp((Node.Now - EpochOrigin).TotalMinutes, latest.Epoch + 2, Ballot.MaxEpoch);
+
+        // An owner that has been declared dead is not surveyed. No store has the id 0.
+        var voters = owners.Select(owner => new Voter(owner, _members.GetValueOrDefault(owner)?.VoterId ?? 0));
+        var forced = new GroupConfiguration(epoch, ringNumber, [.. voters], [.. _members.Keys], IsForced: true);
+        _forced[partition.Index] = forced;
+
+        // This node adopts it first and then spreads it, as it does any configuration.
+        var report = new GroupReport(forced, GroupRole.None, IsSource: false);
+        Node.Send(Node.Self, new GroupStatus(new GroupId(type.Name, partition), report, WantsReply: false));
+    }
+
+    private void Finish(Outcome outcome)
+    {
+        Stop();
+        Node.Send(Node.Self, new ForwardReply(request.Id, outcome));
+    }
+}

@@ -1,0 +1,194 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>Chooses a group's next configuration by single-decree Paxos among its active voters.</summary>
+/// <remarks>
+/// <code>
+///   Idle --the voters should change--> Waiting --> Preparing --> Accepting --chosen--> Syncing --> Idle
+///                                         ^------ preempted, or timed out -----+
+/// </code>
+/// </remarks>
+internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, VoterDirectory voters) : ConsensusTask(node)
+{
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
+
+    private Phase _phase;
+    private VoteCount _votes;
+    private Ballot _ballot, _highestSeen, _latestAccepted;
+    private GroupConfiguration? _value;
+    private int _failures;
+    private bool _areRoundsRunningOut;
+
+    private enum Phase
+    {
+        Idle,
+        Waiting,
+        Preparing,
+        Accepting,
+
+        /// <summary>The group is paused, so it still counts towards the node's limit on reconfigurations.</summary>
+        Syncing,
+    }
+
+    /// <summary>Whether the configuration should change, even if that is not possible at present.</summary>
+    public bool IsNeeded => group.IsActive && (group.State.Next.Value is not null || IsOutdated());
+
+    private GroupConfiguration Current => group.Configuration;
+
+    private bool MayPropose =>
+        IsNeeded && Node.ReachesMajority(Current) && (group.State.Next.Value is not null || Target() is not null);
+
+    /// <summary>Returns whether this node has sent an accept for a configuration that names a node.</summary>
+    public bool Proposes(NodeId voter) => _value?.IndexOf(voter) >= 0;
+
+    public void OnRoundsRunningOut()
+    {
+        if (_areRoundsRunningOut) return;
+        _areRoundsRunningOut = true;
+        Review();
+    }
+
+    public void OnRoleChanged()
+    {
+        var keepsPlace = _phase == Phase.Accepting && group.Role == GroupRole.Syncing;
+        (_value, _failures, _areRoundsRunningOut) = (null, 0, false);
+        Enter(keepsPlace ? Phase.Syncing : Phase.Idle, keepsPlace ? Node.Settings.ReplicaTimeout * 4 : null);
+    }
+
+    public void Review()
+    {
+        if (_phase == Phase.Idle && MayPropose) Enter(Phase.Waiting, Node.Settings.ReplicaTimeout * 2 * Rank());
+    }
+
+    public override void OnTimer()
+    {
+        if (_phase is Phase.Preparing or Phase.Accepting) BackOff();
+        else if (!MayPropose) Enter(Phase.Idle, null);
+        else if (Node.Reconfigurations.TryEnter(this)) SendPrepare();
+    }
+
+    /// <summary>Handles a prepare or an accept as an acceptor.</summary>
+    public void OnVoteRequest(NodeId from, ConfigurationVote request)
+    {
+        var (state, ballot) = (group.State.Next, request.Ballot);
+        if (!group.IsActive || ballot.Epoch != Current.Epoch)
+        {
+            group.Peers.SendStatus(from, wantsReply: false);
+            Node.Send(from, new ConfigurationVoteReply(request.Id, Vote.Abstained, default));
+        }
+        else if (request.Value is null ? ballot <= state.Promised : ballot < state.Promised)
+        {
+            Node.Send(from, new ConfigurationVoteReply(request.Id, Vote.Preempted, state));
+        }
+        else
+        {
+            state = request.Value is null ? state with { Promised = ballot } : new(ballot, ballot, request.Value);
+            var reply = new ConfigurationVoteReply(request.Id, Vote.Granted, state);
+            group.Save(group.State with { Next = state }, [], () => Node.Send(from, reply));
+
+            // If the proposer fails, this node must complete what it has accepted.
+            if (_phase == Phase.Idle && MayPropose) Enter(Phase.Waiting, Node.Jitter(MaxBackoff));
+        }
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not ConfigurationVoteReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
+
+        _highestSeen = Ballot.Max(_highestSeen, reply.State.Promised);
+        if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.State.Accepted > _latestAccepted)
+            (_latestAccepted, _value) = (reply.State.Accepted, reply.State.Value);
+
+        if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
+        else if (_votes.HasMajority) group.Learn(_value!);
+        else if (!_votes.MayReachMajority) BackOff();
+    }
+
+    private void SendPrepare()
+    {
+        var own = group.State.Next;
+        if (Ballot.Max(_highestSeen, own.Promised).Above(Current.Epoch, group.VoterIndex) is not { } ballot)
+        {
+            Enter(Phase.Idle, null);
+            return;
+        }
+
+        (_highestSeen, _ballot, _latestAccepted, _value) = (ballot, ballot, own.Accepted, own.Value);
+        Send(Phase.Preparing, value: null);
+    }
+
+    private void SendAccept()
+    {
+        if ((_value ??= IsOutdated() ? Target() : null) is null) Enter(Phase.Idle, null);
+        else Send(Phase.Accepting, _value);
+    }
+
+    private void Send(Phase phase, GroupConfiguration? value)
+    {
+        Enter(phase, Node.TimeoutFor(Current) * (1 + Math.Min(_failures, 7)));
+        _votes = Node.Broadcast(Current, new ConfigurationVote(NewRequest(), group.Id, _ballot, value));
+    }
+
+    private void BackOff() =>
+        Enter(Phase.Waiting, Node.Backoff(_failures++, Node.Settings.ReplicaTimeout / 2, MaxBackoff));
+
+    private void Enter(Phase phase, TimeSpan? timeout)
+    {
+        Stop();
+        _phase = phase;
+        if (phase is Phase.Idle or Phase.Waiting) Node.Reconfigurations.Exit(this);
+        if (phase == Phase.Idle) _value = null;
+        if (timeout is { } delay) WakeAfter(delay);
+    }
+
+    private bool IsOutdated()
+    {
+        if (GroupConfiguration.TargetRingOf(Node.View).Number < Current.RingNumber) return false;
+        var owners = group.Owners;
+        return Current.Epoch == 0 || _areRoundsRunningOut || owners.Length != Current.Voters.Length
+            || Current.Voters.Any(voter => !owners.Contains(voter.Node) || MustRejoin(voter));
+    }
+
+    private bool MustRejoin(Voter voter) =>
+        voters.IdOf(voter.Node) is { } id && (id != voter.Id || group.Peers.HasResigned(voter.Node));
+
+    // Returns the configuration that the ring requires, or null until enough of its owners have reported their ids.
+    private GroupConfiguration? Target()
+    {
+        var (owners, confirmed) = (group.Owners, 0);
+        var next = ImmutableArray.CreateBuilder<Voter>(owners.Length);
+        foreach (var owner in owners)
+        {
+            if (voters.IdOf(owner) is { } id)
+            {
+                next.Add(new Voter(owner, id));
+                confirmed++;
+            }
+            else if (Current.IndexOf(owner) is >= 0 and var index)
+            {
+                next.Add(Current.Voters[index]);
+            }
+            else if (Current.Epoch == 0 && !Node.IsReachable(owner))
+            {
+                // A new type must not wait for a node that is down. No store has this id, so the node rejoins later.
+                next.Add(new Voter(owner, Id: 0));
+            }
+            else
+            {
+                return null;
+            }
+        }
+
+        var target = Current.Successor(GroupConfiguration.TargetRingOf(Node.View).Number, next.MoveToImmutable());
+        return confirmed >= target.Majority ? target : null;
+    }
+
+    // The voters take turns, starting with those that stay, so that they rarely compete.
+    private int Rank()
+    {
+        var owners = group.Owners;
+        return Current.Voters.Where(voter => voters.IdOf(voter.Node) == voter.Id && !group.Peers.HasResigned(voter.Node))
+            .OrderBy(voter => !owners.Contains(voter.Node)).TakeWhile(voter => voter.Node != Node.Self).Count();
+    }
+}

@@ -1,0 +1,34 @@
+namespace Dynamo.Core;
+
+/// <summary>Deletes a group's rows, page by page, for the roles Clearing and Discarding.</summary>
+/// <remarks>A voter of a forced configuration is also one of its sources, and deletes only corrupt rows.</remarks>
+internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+{
+    private readonly GroupReport _report = group.State.Report;
+    private Key? _cursor;
+
+    private bool IsCurrent => ReferenceEquals(_report, group.State.Report);
+
+    public override void OnTimer()
+    {
+        if (group.Rows.ScanKeys(_cursor) is not { } keys)
+        {
+            WakeAfter(Node.Settings.ReplicaTimeout);
+        }
+        else if (keys.Count == 0)
+        {
+            var next = _report.Role == GroupRole.Clearing ? GroupRole.Syncing : GroupRole.None;
+            group.ChangeRole(group.State.WithRole(next, _report.IsSource));
+        }
+        else
+        {
+            _cursor = keys[^1];
+            Node.Write([.. keys.Where(key => !_report.IsSource || IsCorrupt(key)).Select(group.Rows.Remove)], () =>
+            {
+                if (IsCurrent) WakeAt(Node.Now);
+            });
+        }
+    }
+
+    private bool IsCorrupt(Key key) => Node.Store.Read(group.Id.Partition, key).Status == StoreReadStatus.Corrupt;
+}

@@ -1,0 +1,67 @@
+namespace Dynamo.Core;
+
+/// <summary>The voter ids of the reachable peers, each of which is queried once per process and after an outage.</summary>
+/// <remarks>An id is taken only from the response to a new query, because a late message may carry a former one.</remarks>
+/// <param name="node">The shared state.</param>
+/// <param name="onChanged">Called when a peer's id has become known.</param>
+/// <param name="onReturned">Called for a peer that has restarted or become reachable.</param>
+internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Action<NodeId> onReturned)
+{
+    private readonly SortedDictionary<NodeId, Probe> _peers = [];
+
+    /// <summary>Returns a node's voter id, or null if it is unreachable or has not responded yet.</summary>
+    public ulong? IdOf(NodeId peer) => peer == node.Self ? node.View.VoterId : _peers.GetValueOrDefault(peer)?.VoterId;
+
+    public void OnView()
+    {
+        foreach (var (peer, probe) in _peers.ToArray())
+        {
+            if (node.IsReachable(peer)) continue;
+            probe.Stop();
+            _peers.Remove(peer);
+            node.Send(node.Self, new VoterRestarted(peer));
+        }
+
+        foreach (var peer in node.View.Peers)
+            if (node.IsReachable(peer) && !_peers.ContainsKey(peer)) Query(peer, session: 0);
+    }
+
+    /// <summary>Notes a peer's session. A new one may come with a new store.</summary>
+    public void OnProbe(NodeId from, ulong session)
+    {
+        if (_peers.GetValueOrDefault(from) is not { } probe || probe.Session == session) return;
+        probe.Stop();
+        node.Send(node.Self, new VoterRestarted(from));
+        Query(from, session);
+    }
+
+    private void Query(NodeId peer, ulong session) => (_peers[peer] = new Probe(node, peer, session, () =>
+    {
+        onChanged();
+        onReturned(peer);
+    })).OnTimer();
+
+    private sealed class Probe(ConsensusNode node, NodeId peer, ulong session, Action onKnown) : ConsensusTask(node)
+    {
+        private VoterProbe? _request;
+        private int _repeats;
+
+        public ulong Session => session;
+
+        public ulong? VoterId { get; private set; }
+
+        public override void OnTimer()
+        {
+            Node.Send(peer, _request ??= new VoterProbe(NewRequest(), Node.Session));
+            WakeAfter(Node.Backoff(_repeats++, Node.Settings.ReplicaTimeout / 4, Node.Settings.ReplicaTimeout * 4));
+        }
+
+        public override void OnResponse(NodeId from, Message response)
+        {
+            if (from != peer || response is not VoterProbeReply reply) return;
+            Stop();
+            VoterId = reply.VoterId;
+            onKnown();
+        }
+    }
+}

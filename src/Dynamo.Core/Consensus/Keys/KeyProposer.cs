@@ -1,0 +1,184 @@
+namespace Dynamo.Core;
+
+/// <summary>The Paxos rounds for the operations that are queued on one key.</summary>
+/// <remarks>
+/// <code>
+///                 +------- the last ballot was chosen (fast path) -------+
+///                 |                                                      v
+///   Waiting --start a round--> Preparing --a majority promised--> Accepting --a majority accepted--> respond,
+///      ^                           |                                  |                              next round
+///      +------ random backoff -----+--- preempted, or timed out ------+
+/// </code>
+/// </remarks>
+internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key key) : ConsensusTask(node)
+{
+    private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(4);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
+
+    private readonly List<PendingOperation> _queue = [];
+    private Phase _phase;
+    private Instant _phaseDeadline;
+    private VoteCount _votes;
+    private Ballot _ballot;
+    private Ballot _highestSeen;
+    private (Ballot Accepted, Record Record) _latest;
+    private int _failures;
+    private int _timeouts;
+
+    private enum Phase
+    {
+        Idle,
+        Waiting,
+        Preparing,
+        Accepting,
+    }
+
+    public int QueueLength => _queue.Count;
+
+    public void Enqueue(PendingOperation pending)
+    {
+        _queue.Add(pending);
+        if (pending.IsBackground) Node.BackgroundRounds++;
+        if (_phase == Phase.Idle) StartRound();
+        else WakeBy(pending.Deadline);
+    }
+
+    /// <inheritdoc cref="Proposer.Interrupt"/>
+    public void Interrupt(bool staysVoter)
+    {
+        Fail(CallStatus.NotVoter, pending => !staysVoter || pending.Attempts is null);
+        BackOff();
+    }
+
+    public override void OnTimer()
+    {
+        var now = Node.Now;
+        Fail(CallStatus.NoQuorum, pending => pending.Deadline <= now);
+        if (_queue.Count > 0 && now < _phaseDeadline)
+        {
+            Enter(_phase, _phaseDeadline - now);
+            return;
+        }
+
+        if (_phase != Phase.Waiting) (_timeouts, _failures) = (_timeouts + 1, _failures + 1);
+        StartRound();
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not PaxosReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
+
+        _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
+        if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.Accepted > _latest.Accepted)
+            _latest = (reply.Accepted, reply.Record);
+
+        if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
+        else if (_votes.HasMajority) OnChosen();
+        else if (!_votes.MayReachMajority) BackOff();
+
+        // The voters that have yet to respond may be down, so do not wait for them long.
+        else if (reply.Vote == Vote.Preempted) Enter(_phase, Node.HedgeDelay(group.Configuration));
+    }
+
+    private void StartRound()
+    {
+        if (_queue.Count == 0)
+        {
+            Finish();
+        }
+        else if (!group.IsServing)
+        {
+            BackOff();
+        }
+        else if (!Node.ReachesMajority(group.Configuration) || group.Rows.Read(key, out _) is not { } row || !Begin(row))
+        {
+            Fail(CallStatus.NoQuorum, static _ => true);
+            Finish();
+        }
+    }
+
+    // Returns false if the epoch has no ballots left.
+    private bool Begin(ConsistentRow row)
+    {
+        var epoch = group.Configuration.Epoch;
+        _latest = (row.Accepted, row.Record);
+        if (Node.ChosenBallots.Take(key) is { } chosen && chosen.Epoch == epoch && chosen.Round <= Ballot.HighRound
+            && row.Accepted == chosen && row.Promised == chosen.Next)
+        {
+            _highestSeen = _ballot = chosen.Next;
+            SendAccept();
+            return true;
+        }
+
+        // A proposer on the fast path advances by one round per write, so a retry must leap to overtake it.
+        var rounds = 1 << Math.Min(3 * _failures, 12);
+        var highest = Ballot.Max(_highestSeen, group.Acceptor.PromiseOf(row));
+        if (highest.Above(epoch, group.VoterIndex, rounds) is not { } ballot) return false;
+        _highestSeen = _ballot = ballot;
+        Broadcast(Phase.Preparing, new PaxosPrepare(NewRequest(), key, ballot, row.Accepted), row.Record);
+        return true;
+    }
+
+    private void SendAccept()
+    {
+        var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
+        Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
+    }
+
+    private void Broadcast(Phase phase, Message message, Record record)
+    {
+        _votes = Node.Broadcast(group.Configuration, message);
+        var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize);
+        Enter(phase, timeout * (1 << Math.Min(_timeouts, 3)));
+    }
+
+    private void OnChosen()
+    {
+        Node.ChosenBallots.Add(key, _ballot);
+        (_failures, _timeouts) = (0, 0);
+        foreach (var pending in _queue)
+        {
+            // An earlier attempt that is not part of the chosen record can never be chosen.
+            pending.Attempts = null;
+            if (pending.Result is var (status, record)) pending.Respond(Node, status, record);
+        }
+
+        Remove(static pending => pending.Result is not null);
+        StartRound();
+    }
+
+    private void BackOff()
+    {
+        ForgetRequest();
+        if (_queue.Count == 0) Finish();
+        else Enter(Phase.Waiting, Node.Backoff(_failures++, FirstBackoff, MaxBackoff));
+    }
+
+    private void Enter(Phase phase, TimeSpan timeout)
+    {
+        (_phase, _phaseDeadline) = (phase, Node.Now + timeout);
+        var wakeAt = _phaseDeadline;
+        foreach (var pending in _queue) wakeAt = Instant.Min(wakeAt, pending.Deadline);
+        WakeAt(wakeAt);
+    }
+
+    private void Fail(CallStatus rejection, Predicate<PendingOperation> match)
+    {
+        foreach (var pending in _queue)
+            if (match(pending)) pending.Fail(Node, rejection);
+        Remove(match);
+    }
+
+    private void Remove(Predicate<PendingOperation> match)
+    {
+        foreach (var pending in _queue)
+            if (pending.IsBackground && match(pending)) Node.BackgroundRounds--;
+        _queue.RemoveAll(match);
+    }
+
+    private void Finish()
+    {
+        Stop();
+        group.Proposer.OnIdle(key);
+    }
+}

@@ -1,0 +1,47 @@
+namespace Dynamo.Core;
+
+/// <summary>The CASPaxos proposer for the keys of one group, with a <see cref="KeyProposer"/> per busy key.</summary>
+internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
+{
+    private const int MaxQueuedPerKey = 1024;
+
+    private readonly Dictionary<Key, KeyProposer> _busyKeys = [];
+
+    public bool IsBusyWith(Key key) => _busyKeys.ContainsKey(key);
+
+    /// <summary>Starts a client's operation. A read first tries to complete without a Paxos round.</summary>
+    public void Start(Key key, PendingOperation pending)
+    {
+        if (pending.Operation.IsWrite || !group.IsServing || IsBusyWith(key)) Enqueue(key, pending);
+        else new QuorumRead(node, group, key, pending).Start();
+    }
+
+    /// <summary>Has the voters accept a key's current value again, or a tombstone if it has expired.</summary>
+    public void Refresh(Key key)
+    {
+        if (!IsBusyWith(key)) Enqueue(key, new PendingOperation(default, null, node.Now + node.Settings.RequestTimeout));
+    }
+
+    /// <summary>Queues an operation for a Paxos round.</summary>
+    public void Enqueue(Key key, PendingOperation pending)
+    {
+        var proposer = _busyKeys.GetValueOrDefault(key);
+
+        // A wrong clock would expire values early or late.
+        if (!group.IsServing || node.View.Clock.IsWrong) pending.Respond(node, CallStatus.NotVoter);
+        else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
+        else (proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key))).Enqueue(pending);
+    }
+
+    /// <summary>Ends the rounds in flight, because this node has stopped voting in their epoch.</summary>
+    /// <param name="staysVoter">
+    /// Whether the node votes in the next epoch too. Nothing can then be reaped without its consent, so a write whose
+    /// outcome is open can wait and learn it there.
+    /// </param>
+    public void Interrupt(bool staysVoter)
+    {
+        foreach (var proposer in _busyKeys.Values.ToArray()) proposer.Interrupt(staysVoter);
+    }
+
+    public void OnIdle(Key key) => _busyKeys.Remove(key);
+}

@@ -1,0 +1,87 @@
+namespace Dynamo.Core;
+
+/// <summary>A read that writes nothing: it succeeds if a majority has accepted the same ballot as this node.</summary>
+/// <remarks>
+/// Such a ballot was chosen, and a later one that was chosen before the read began would show at one of those voters.
+/// This does not hold for a ballot of an earlier epoch, whose rows may have been copied without being chosen.
+/// </remarks>
+internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key key, PendingOperation pending)
+    : ConsensusTask(node)
+{
+    private readonly GroupConfiguration _configuration = group.Configuration;
+    private readonly int _ownIndex = group.VoterIndex;
+    private ConsistentRow _row;
+    private VoteCount _votes;
+    private PaxosRead? _request;
+    private int _nextVoter = 1;
+
+    public void Start()
+    {
+        if (group.Rows.Read(key, out var isQueued) is not { } row || isQueued || !MayReturn(row))
+        {
+            FallBack();
+            return;
+        }
+
+        Node.Effects.Observe(Observation.ReplicaRead.Instance);
+        (_row, _votes) = (row, new VoteCount(_configuration));
+        _votes.Expect(_ownIndex);
+        Count(Node.Self, agrees: true);
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is PaxosReply reply) Count(from, reply.Vote == Vote.Granted && reply.Accepted == _row.Accepted);
+    }
+
+    public override void OnTimer()
+    {
+        if (!QueryNextVoter()) FallBack();
+    }
+
+    private bool MayReturn(ConsistentRow row) => row.Accepted.IsNone
+        || (row.Accepted.Epoch == _configuration.Epoch && row.Record.NextExpiry > Node.Now.Microseconds
+            && !Node.View.Clock.IsWrong);
+
+    // Only as many voters are queried as a majority needs. Another is added for each that disagrees or is slow.
+    private void Count(NodeId voter, bool agrees)
+    {
+        if (!_votes.Add(voter, agrees)) return;
+        if (_votes.HasMajority)
+        {
+            Stop();
+            pending.Respond(Node, CallStatus.Done, _row.Record);
+            return;
+        }
+
+        while (!_votes.MayReachMajority)
+        {
+            if (QueryNextVoter()) continue;
+            FallBack();
+            return;
+        }
+    }
+
+    private bool QueryNextVoter()
+    {
+        var voters = _configuration.Voters;
+        while (_nextVoter < voters.Length)
+        {
+            var index = (_ownIndex + _nextVoter++) % voters.Length;
+            if (!Node.IsReachable(voters[index].Node)) continue;
+            _votes.Expect(index);
+            Node.Send(voters[index].Node, _request ??= new PaxosRead(NewRequest(), key, _configuration.Epoch));
+            WakeAfter(_nextVoter < voters.Length ? Node.HedgeDelay(_configuration) : Node.TimeoutFor(_configuration));
+            return true;
+        }
+
+        return false;
+    }
+
+    private void FallBack()
+    {
+        Stop();
+        if (pending.Operation.Kind == OperationKind.ReadIfAgreed) pending.Respond(Node, CallStatus.Busy);
+        else group.Proposer.Enqueue(key, pending);
+    }
+}

@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>Removes a group's tombstones once every voter has them, and turns expired values into tombstones.</summary>
+/// <remarks>
+/// Each voter tracks its own rows. The first voter acts soonest, so the others normally find nothing left to do.
+/// Source: Rystsov, CASPaxos (2018), section 3.1. Differs: a ballot floor replaces the proposers' ages.
+/// </remarks>
+internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+{
+    private const int MaxTracked = 10_000, MaxBatch = 256;
+
+    private readonly Dictionary<Key, Instant> _dueAt = [];
+    private readonly SortedSet<int> _vetoed = [];
+    private ImmutableArray<Tombstone> _batch = [];
+    private VoteCount _responses;
+    private bool _hasOverflowed;
+
+    private bool Reaps => Node.Settings.ReapEvery > TimeSpan.Zero;
+
+    private TimeSpan Interval => Reaps ? Node.Settings.ReapEvery : NodeSettings.Standard.ReapEvery;
+
+    /// <summary>Notes that a row was written or removed.</summary>
+    public void Track(Key key, ConsistentRow row)
+    {
+        var isTombstone = row.Accepted.IsNone || row.Record.IsDeleted;
+        var dueAt = !row.Exists ? Instant.Never
+            : isTombstone ? (Reaps ? Node.Now + Node.Settings.ReapAfter : Instant.Never)
+            : new Instant(row.Record.NextExpiry) + Node.Settings.MaxClockSkew;
+        if (dueAt == Instant.Never)
+        {
+            _dueAt.Remove(key);
+        }
+        else if (_dueAt.Count < MaxTracked || _dueAt.ContainsKey(key))
+        {
+            _dueAt[key] = dueAt += Interval * 2 * group.VoterIndex;
+            if (_batch.IsEmpty) WakeBy(dueAt + Interval);
+        }
+        else
+        {
+            _hasOverflowed = true;
+        }
+    }
+
+    /// <summary>Notes a row that a scan has found.</summary>
+    public void TrackIfNew(Key key, ConsistentRow row)
+    {
+        if (!_dueAt.ContainsKey(key)) Track(key, row);
+    }
+
+    /// <summary>Resumes work that was waiting for a voter to become reachable.</summary>
+    public void Review()
+    {
+        if (_dueAt.Count > 0 && _batch.IsEmpty) WakeBy(Node.Now + Interval);
+    }
+
+    public override void Stop()
+    {
+        base.Stop();
+        _dueAt.Clear();
+        _batch = [];
+    }
+
+    public override void OnTimer()
+    {
+        ForgetRequest();
+        _batch = CollectDue(out var nextDue);
+        if (!group.IsServing) return;
+        if (_batch.IsEmpty)
+        {
+            WakeAt(nextDue + Interval);
+            RescanIfOverflowed();
+            return;
+        }
+
+        _vetoed.Clear();
+        var check = new TombstoneCheck(NewRequest(), group.Id, group.Configuration.Epoch, _batch);
+        _responses = Node.Broadcast(group.Configuration, check);
+        WakeAfter(Interval + Node.TimeoutFor(group.Configuration));
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not TombstoneCheckReply reply || !_responses.Add(from, isGranted: true)) return;
+        _vetoed.UnionWith(reply.Vetoed);
+        if (!_responses.IsUnanimous) return;
+
+        var batch = _batch;
+        _batch = [];
+        ForgetRequest();
+        ImmutableArray<Tombstone> agreed = [.. batch.Where((_, i) => !_vetoed.Contains(i))];
+        if (!agreed.IsEmpty)
+        {
+            Node.Broadcast(group.Configuration, new TombstoneRemove(group.Id, group.Configuration.Epoch, agreed));
+            Node.Effects.Observe(new Observation.Reaped(agreed.Length));
+        }
+
+        // A full batch suggests that more tombstones are due.
+        WakeAfter(agreed.Length == MaxBatch ? Node.Settings.SyncPause : Interval);
+        for (var i = 0; i < batch.Length; i++)
+            if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
+    }
+
+    // Returns the tombstones that are due, and starts a round for each expired value.
+    private ImmutableArray<Tombstone> CollectDue(out Instant nextDue)
+    {
+        var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
+        var mayReap = group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
+        nextDue = Instant.Never;
+        if (!Node.ReachesMajority(group.Configuration)) return [];
+
+        foreach (var (key, dueAt) in _dueAt.ToArray())
+        {
+            if (dueAt > now || batch.Count == MaxBatch)
+            {
+                nextDue = Instant.Min(nextDue, dueAt);
+                continue;
+            }
+
+            var read = group.Rows.Read(key, out _, mayOmitValue: true);
+            if (!group.IsServing) return [];
+
+            _dueAt[key] = now + Interval;
+            if (read is { } row && (row.Accepted.IsNone || row.Record.IsDeleted))
+            {
+                if (!row.Exists) _dueAt.Remove(key);
+                else if (mayReap) batch.Add(new Tombstone(key, row.Accepted));
+                continue;
+            }
+
+            nextDue = now;
+            if (Node.View.Clock.IsTrusted && Node.MayStartBackgroundRound) group.Proposer.Refresh(key);
+        }
+
+        return batch.DrainToImmutable();
+    }
+
+    private void RescanIfOverflowed()
+    {
+        if (!_hasOverflowed || _dueAt.Count > MaxTracked / 2) return;
+        _hasOverflowed = false;
+        group.Comparison.ScheduleSoon();
+    }
+}

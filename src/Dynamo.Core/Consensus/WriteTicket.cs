@@ -1,0 +1,45 @@
+namespace Dynamo.Core;
+
+/// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>
+/// <param name="Session">The voter's process, or 0 if the coordinator has yet to learn it.</param>
+/// <param name="Coordinator">A random id of the coordinator's process.</param>
+/// <param name="Sequence">The number of the attempt among those from that coordinator to that voter.</param>
+internal readonly record struct WriteTicket(ulong Session, ulong Coordinator, ulong Sequence);
+
+/// <summary>A coordinator's source of tickets.</summary>
+internal sealed class TicketIssuer(ulong coordinator)
+{
+    private readonly Dictionary<NodeId, (ulong Session, ulong Sequence)> _voters = [];
+
+    public WriteTicket Issue(NodeId voter, bool isWrite)
+    {
+        var (session, sequence) = _voters.GetValueOrDefault(voter);
+        if (isWrite) _voters[voter] = (session, ++sequence);
+        return new WriteTicket(session, coordinator, sequence);
+    }
+
+    /// <summary>Records a voter's session, or 0 if it is no longer known.</summary>
+    public void SetSession(NodeId voter, ulong session) =>
+        _voters[voter] = (session, _voters.GetValueOrDefault(voter).Sequence);
+}
+
+/// <summary>The tickets that a voter has seen, as a sliding window of sequence numbers per coordinator.</summary>
+internal sealed class UsedTickets
+{
+    private const int WindowSize = 4096;
+
+    // Each slot holds the highest sequence number seen among those that map to it.
+    private readonly Dictionary<(NodeId Node, ulong Coordinator), ulong[]> _windows = [];
+
+    /// <summary>Marks a ticket as used. Returns false if it was used before, or is too old to tell.</summary>
+    public bool TryUse(NodeId from, WriteTicket ticket)
+    {
+        if (!_windows.TryGetValue((from, ticket.Coordinator), out var window))
+            _windows.Add((from, ticket.Coordinator), window = new ulong[WindowSize]);
+
+        ref var slot = ref window[ticket.Sequence % WindowSize];
+        if (slot >= ticket.Sequence) return false;
+        slot = ticket.Sequence;
+        return true;
+    }
+}

@@ -1,0 +1,236 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+
+namespace Dynamo.Core;
+
+// The messages of consistent buckets.
+public static partial class WireCodec
+{
+    private delegate T ReadElement<out T>(ref WireReader from);
+
+    internal static void Write(WireWriter to, Ballot ballot) => to.Number((ulong)ballot.Value);
+
+    internal static Ballot ReadBallot(ref WireReader from)
+    {
+        var value = from.Number();
+        if (value > long.MaxValue) from.Fail("A ballot is out of range.");
+        return new Ballot((long)(value & long.MaxValue));
+    }
+
+    private static bool IsConsensus(MessageTag tag) => tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply;
+
+    private static void WriteConsensus(WireWriter to, Message message)
+    {
+        switch (message)
+        {
+            case ConsistentCall m:
+                Id(to, m.Id);
+                to.Fixed64(m.Ticket.Session);
+                to.Fixed64(m.Ticket.Coordinator);
+                to.Number(m.Ticket.Sequence);
+                KeyWithPosition(to, m.Key);
+                Operation(to, m.Operation);
+                to.Signed(m.Remaining.Ticks);
+                break;
+            case ConsistentReply m:
+                Id(to, m.Id);
+                to.Number(m.Sequence);
+                to.Byte((byte)m.Status);
+                to.Fixed64(m.Session);
+                RecordCodec.Write(to, m.Record);
+                break;
+            case PaxosPrepare m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Key);
+                Write(to, m.Ballot);
+                Write(to, m.Known);
+                break;
+            case PaxosAccept m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Key);
+                Write(to, m.Ballot);
+                RecordCodec.Write(to, m.Record);
+                break;
+            case PaxosRead m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Key);
+                to.Count(m.Epoch);
+                break;
+            case PaxosReply m:
+                Id(to, m.Id);
+                to.Byte((byte)m.Vote);
+                Write(to, m.Promised);
+                Write(to, m.Accepted);
+                RecordCodec.Write(to, m.Record);
+                break;
+            case TombstoneCheck m:
+                Id(to, m.Id);
+                Tombstones(to, m.Group, m.Epoch, m.Tombstones);
+                break;
+            case TombstoneCheckReply m:
+                Id(to, m.Id);
+                Page(to, m.Vetoed, to.Count);
+                break;
+            case TombstoneRemove m:
+                Tombstones(to, m.Group, m.Epoch, m.Tombstones);
+                break;
+            default:
+                WriteGroupMessage(to, message);
+                break;
+        }
+    }
+
+    private static void WriteGroupMessage(WireWriter to, Message message)
+    {
+        switch (message)
+        {
+            case GroupStatus m:
+                Group(to, m.Group);
+                m.Report.Write(to);
+                to.Bool(m.WantsReply);
+                break;
+            case ConfigurationVote m:
+                Id(to, m.Id);
+                Group(to, m.Group);
+                Write(to, m.Ballot);
+                to.Bool(m.Value is not null);
+                m.Value?.Write(to);
+                break;
+            case ConfigurationVoteReply m:
+                Id(to, m.Id);
+                to.Byte((byte)m.Vote);
+                m.State.Write(to);
+                break;
+            case RowsGet m:
+                Id(to, m.Id);
+                Group(to, m.Group);
+                m.Configuration.Write(to);
+                OptionalKey(to, m.After);
+                Keys(to, m.Keys);
+                break;
+            case RowsReply m:
+                Id(to, m.Id);
+                m.Report.Write(to);
+                Page(to, m.Rows, row => Row(to, row));
+                to.Bool(m.IsLast);
+                break;
+            case VoterProbe m:
+                Id(to, m.Id);
+                to.Fixed64(m.Session);
+                break;
+            case VoterProbeReply m:
+                Id(to, m.Id);
+                to.Fixed64(m.VoterId);
+                to.Bool(m.IsNeeded);
+                break;
+            case GroupSurvey m:
+                Id(to, m.Id);
+                Group(to, m.First);
+                break;
+            case GroupSurveyReply m:
+                Id(to, m.Id);
+                to.Fixed64(m.VoterId);
+                Page(to, m.Reports, report => report.Write(to));
+                break;
+            default:
+                throw new UnreachableException($"No wire format is defined for {message.GetType().Name}.");
+        }
+    }
+
+    private static Message? ReadConsensus(MessageTag tag, ref WireReader from) => tag switch
+    {
+        MessageTag.ConsistentCall => new ConsistentCall(
+            Id(ref from), new WriteTicket(from.Fixed64(), from.Fixed64(), from.Number()), KeyWithPosition(ref from),
+            Operation(ref from), Span(ref from)),
+        MessageTag.ConsistentReply => new ConsistentReply(
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.WrongSession), from.Fixed64(),
+            RecordCodec.ReadRecord(ref from)),
+        MessageTag.PaxosPrepare =>
+            new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
+        MessageTag.PaxosAccept => new PaxosAccept(
+            Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
+        MessageTag.PaxosRead => new PaxosRead(Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch)),
+        MessageTag.PaxosReply => new PaxosReply(
+            Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),
+            RecordCodec.ReadRecord(ref from)),
+        MessageTag.TombstoneCheck =>
+            new TombstoneCheck(Id(ref from), Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
+        MessageTag.TombstoneCheckReply => new TombstoneCheckReply(
+            Id(ref from), Page(ref from, static (ref WireReader from) => from.Count(MaxListed))),
+        MessageTag.TombstoneRemove =>
+            new TombstoneRemove(Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
+        MessageTag.GroupStatus => new GroupStatus(Group(ref from), GroupReport.Read(ref from), from.Bool()),
+        MessageTag.ConfigurationVote => new ConfigurationVote(
+            Id(ref from), Group(ref from), ReadBallot(ref from), from.Bool() ? GroupConfiguration.Read(ref from) : null),
+        MessageTag.ConfigurationVoteReply => new ConfigurationVoteReply(
+            Id(ref from), Enum(ref from, Vote.Abstained), ConfigurationAcceptor.Read(ref from)),
+        MessageTag.RowsGet => new RowsGet(
+            Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from), Keys(ref from)),
+        MessageTag.RowsReply => new RowsReply(Id(ref from), GroupReport.Read(ref from), Page(ref from, Row), from.Bool()),
+        MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
+        MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
+        MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),
+        MessageTag.GroupSurveyReply => new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),
+        _ => null,
+    };
+
+    private static void Operation(WireWriter to, ConsistentOperation operation)
+    {
+        to.Byte((byte)operation.Kind);
+        to.Byte((byte)operation.Condition);
+        to.Signed(operation.Version);
+        to.Bool(operation.Value is not null);
+        if (operation.Value is not null) RecordCodec.Write(to, operation.Value);
+        OptionalSpan(to, operation.Ttl);
+    }
+
+    private static ConsistentOperation Operation(ref WireReader from) => new(
+        Enum(ref from, OperationKind.Write), Enum(ref from, WriteCondition.Unchanged), from.Signed(),
+        from.Bool() ? RecordCodec.ReadValue(ref from) : null, OptionalSpan(ref from));
+
+    private static void Group(WireWriter to, GroupId group)
+    {
+        to.Text(group.Type);
+        Partition(to, group.Partition);
+    }
+
+    private static GroupId Group(ref WireReader from) => new(from.Text(TypedBucket.MaxTypeBytes), Partition(ref from));
+
+    private static void Tombstones(WireWriter to, GroupId group, int epoch, ImmutableArray<Tombstone> tombstones)
+    {
+        Group(to, group);
+        to.Count(epoch);
+        Page(to, tombstones, tombstone =>
+        {
+            Key(to, tombstone.Key);
+            Write(to, tombstone.Accepted);
+        });
+    }
+
+    private static ImmutableArray<Tombstone> Tombstones(ref WireReader from) =>
+        Page(ref from, static (ref WireReader from) => new Tombstone(Key(ref from), ReadBallot(ref from)));
+
+    private static void Row(WireWriter to, RowEntry row)
+    {
+        Key(to, row.Key);
+        Write(to, row.Accepted);
+        to.Bool(row.HasValue);
+        RecordCodec.Write(to, row.Record);
+    }
+
+    private static RowEntry Row(ref WireReader from) =>
+        new(Key(ref from), ReadBallot(ref from), from.Bool(), RecordCodec.ReadRecord(ref from));
+
+    private static void Page<T>(WireWriter to, ImmutableArray<T> elements, Action<T> write)
+    {
+        to.Count(elements.Length);
+        foreach (var element in elements) write(element);
+    }
+
+    private static ImmutableArray<T> Page<T>(ref WireReader from, ReadElement<T> read)
+    {
+        var elements = ImmutableArray.CreateBuilder<T>();
+        for (var left = from.Count(MaxListed); left > 0 && !from.Failed; left--) elements.Add(read(ref from));
+        return elements.DrainToImmutable();
+    }
+}

@@ -1,0 +1,212 @@
+using static Dynamo.Core.Tests.ConsistentCluster;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>Consistent keys through lost disks, membership changes and the loss of a majority.</summary>
+public sealed class ReconfigurationTests
+{
+    private static readonly Key Alice = ConsistentCluster.Key;
+    private static readonly Key[] Keys = [.. Enumerable.Range(0, 24).Select(static i => KeyOf($"k{i}"))];
+
+    [Fact]
+    public void Values_survive_the_loss_of_every_disk_in_turn()
+    {
+        var c = Filled(nodes: 3);
+        foreach (var node in c.Cluster.Nodes)
+        {
+            c.Restart(node, wipe: true);
+            c.Settle();
+        }
+
+        AssertValues(c, c.Owners[0]);
+    }
+
+    [Fact]
+    public void A_voter_copies_more_rows_than_fit_on_a_page()
+    {
+        var c = new ConsistentCluster();
+        var partition = c.Cluster.Ring.PartitionOf(Alice);
+        var keys = Enumerable.Range(0, int.MaxValue).Select(static i => KeyOf($"k{i}"))
+            .Where(key => c.Cluster.Ring.PartitionOf(key) == partition).Take(GroupRows.PageSize + 50).ToList();
+        foreach (var key in keys) c.Put(c.Owners[0], new string('x', 2_000), key);
+
+        c.Restart(c.Owners[1], wipe: true);
+        c.Settle();
+
+        Assert.All(keys, key => Assert.Equal(c.RowAt(c.Owners[0], key).Record, c.RowAt(c.Owners[1], key).Record));
+    }
+
+    [Fact]
+    public void A_wiped_node_does_not_form_a_majority_with_a_stale_one()
+    {
+        var c = WithStaleThirdOwner();
+        c.Cluster.Kill(c.Owners[0]);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Run(20);
+
+        Assert.False(c.Cluster.Get(c.Owners[2], Alice).IsSuccess);
+        var refused = Assert.IsType<NotReady>(c.Cluster.Execute(c.Owners[2], new AcceptLossRequest(ConsistentCluster.Type)));
+        Assert.Contains(c.Owners[0].Name, refused.Message);
+
+        c.Cluster.Start(c.Owners[0]);
+        c.Settle();
+        Assert.Equal("new", c.Read(c.Owners[2]));
+    }
+
+    [Fact]
+    public void After_a_majority_is_lost_keys_are_unavailable_until_the_loss_is_accepted()
+    {
+        var c = new ConsistentCluster();
+        var before = c.Put(c.Owners[0], "survivor");
+        c.Run(0.1);
+        c.Restart(c.Owners[0], wipe: true);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Run(30);
+        Assert.False(c.Cluster.Get(c.Owners[0], Alice).IsSuccess);
+
+        Assert.IsType<Stored>(c.Cluster.Execute(c.Owners[0], new AcceptLossRequest(ConsistentCluster.Type)));
+
+        Assert.Equal("survivor", c.Read(c.Owners[1]));
+        Assert.True(c.Put(c.Owners[0], "next").Version > before.Version);
+        c.Settle();
+    }
+
+    [Fact]
+    public void Accepting_a_loss_leaves_intact_groups_alone()
+    {
+        var c = new ConsistentCluster();
+        var partition = c.Cluster.Ring.PartitionOf(Alice);
+        var before = c.ReportAt(c.Owners[0], partition);
+
+        Assert.IsType<Stored>(c.Cluster.Execute(c.Owners[1], new AcceptLossRequest(ConsistentCluster.Type)));
+
+        Assert.Equal(before, c.ReportAt(c.Owners[0], partition));
+    }
+
+    [Fact]
+    public void A_restored_node_does_not_vote_with_its_backup()
+    {
+        var c = new ConsistentCluster();
+        c.Put(c.Owners[0], "deleted later");
+        c.Run(0.1);
+        var backup = c.Cluster.TakeBackup(c.Owners[1]);
+        c.Put(c.Owners[0], null);
+        c.RunUntil(() => c.Owners.All(node => !c.RowAt(node).Exists));
+
+        c.Cluster.Kill(c.Owners[1], wipe: true);
+        c.Cluster.Start(c.Owners[1], backup);
+        c.Settle();
+        c.RunUntil(() => c.Cluster.Machine(c.Owners[1]).Restore!.IsOver);
+
+        Assert.Equal(0, c.Cluster.Store(c.Owners[1]).Counts().Records);
+        Assert.Null(c.Read(c.Owners[1]));
+    }
+
+    [Fact]
+    public void A_voter_that_loses_a_row_resigns_until_it_has_copied_the_group_again()
+    {
+        var c = WithStaleThirdOwner();
+        var (damaged, partition) = (c.Owners[1], c.Cluster.Ring.PartitionOf(Alice));
+        c.Cluster.Kill(c.Owners[0]);
+        c.Cluster.Store(damaged).Enqueue([new StoreChange.RemoveRecord(partition, Alice)], static _ => { });
+        c.Cluster.DeliverAsSent(damaged, damaged, new RowDamaged(partition, Key: null));
+        c.Restart(damaged);
+        c.Run(10);
+
+        Assert.Equal(GroupRole.Resigned, c.ReportAt(damaged, partition)!.Role);
+        Assert.False(c.Cluster.Get(c.Owners[2], Alice).IsSuccess);
+
+        c.Cluster.Start(c.Owners[0]);
+        c.Settle();
+        c.Cluster.Kill(c.Owners[0]);
+        Assert.Equal("new", c.Read(c.Owners[2]));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Keys_move_to_nodes_that_replace_all_of_their_owners(int nVal)
+    {
+        var c = Filled(nodes: 3, nVal);
+        var old = c.Cluster.Nodes;
+        NodeId[] added = [new("n11"), new("n12"), new("n13")];
+        foreach (var node in added) c.Cluster.Add(node);
+        c.Run(2);
+
+        Assert.Equal("", c.Cluster.Change(old[0], force: false,
+        [
+            .. added.Select(static node => new MembershipChange.Join(new RingMember(node))),
+            .. old.Select(static node => new MembershipChange.Leave(node)),
+        ]));
+
+        c.RunUntil(() => c.Cluster.IsSettled(2));
+        foreach (var node in old)
+        {
+            Assert.Equal(0, c.Cluster.Store(node).Counts().Records);
+            c.Cluster.Kill(node, wipe: true);
+        }
+
+        AssertValues(c, added[0]);
+    }
+
+    [Fact]
+    public void Writes_during_a_join_have_definite_outcomes()
+    {
+        var c = Filled(nodes: 3);
+        var (at, joining) = (c.Owners[1], new NodeId("n11"));
+        c.Cluster.Add(joining);
+        c.Run(2);
+        Assert.Equal("", c.Cluster.Change(at, force: false, new MembershipChange.Join(new RingMember(joining))));
+
+        var latest = Keys.Select(key => c.Cluster.Get(at, key)).ToList();
+        while (!c.Cluster.IsSettled(2))
+        {
+            var writes = Keys.Select((key, i) =>
+                c.Cluster.Begin(at, Write(key.NameText, WriteCondition.Unchanged, latest[i], key))).ToList();
+            c.RunUntil(() => writes.TrueForAll(static outcomes => outcomes.Count > 0));
+            latest = [.. writes.Select(static outcomes => Assert.IsType<Stored>(outcomes[0]))];
+        }
+
+        c.Settle();
+        AssertValues(c, joining);
+        Assert.Equal(3 * Keys.Length, c.Cluster.Nodes.Sum(node => c.Cluster.Store(node).Counts().Records));
+    }
+
+    [Fact]
+    public void The_forced_removal_of_a_minority_loses_nothing()
+    {
+        var c = Filled(nodes: 4);
+        c.Cluster.Kill(c.Owners[0], wipe: true);
+        c.Run(10);
+
+        Assert.Equal("", c.Cluster.Change(c.Owners[1], force: true, new MembershipChange.Remove(c.Owners[0])));
+
+        c.RunUntil(() => c.Cluster.IsSettled(2));
+        c.Settle();
+        c.Cluster.Kill(c.Owners[1]);
+        c.Run(10);
+        AssertValues(c, c.Owners[2]);
+    }
+
+    private static ConsistentCluster Filled(int nodes, int nVal = 3)
+    {
+        var c = new ConsistentCluster(nodes, nVal);
+        foreach (var key in Keys) c.Put(c.Cluster.Nodes[0], key.NameText, key);
+        return c;
+    }
+
+    // The first two owners have "new", and the third still has "old".
+    private static ConsistentCluster WithStaleThirdOwner()
+    {
+        var c = new ConsistentCluster();
+        c.Put(c.Owners[0], "old");
+        c.Run(10);
+        c.Cluster.Wire = (_, to, _) => to != c.Owners[2];
+        c.Put(c.Owners[0], "new");
+        c.Cluster.Wire = static (_, _, _) => true;
+        return c;
+    }
+
+    private static void AssertValues(ConsistentCluster c, NodeId at) =>
+        Assert.All(Keys, key => Assert.Equal(key.NameText, c.Read(at, key)));
+}

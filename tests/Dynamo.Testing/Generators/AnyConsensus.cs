@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using Dynamo.Core;
+
+namespace Dynamo.Testing;
+
+/// <summary>Random generators for the messages of consistent buckets.</summary>
+internal static class AnyConsensus
+{
+    public static readonly ImmutableArray<Func<Prng, Message>> Messages =
+    [
+        r => new ConsistentCall(
+            Any.Id(r), new WriteTicket(r.Next(), r.Next(), r.Next()), Any.Key(r), Operation(r),
+            TimeSpan.FromTicks(r.Below(1 << 30))),
+        r => new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r)),
+        r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
+        r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)),
+        r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
+        r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),
+        r => new TombstoneCheck(Any.Id(r), Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),
+        r => new TombstoneCheckReply(Any.Id(r), Any.Many(r, 4, static x => x.Below(256))),
+        r => new TombstoneRemove(Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),
+        r => new GroupStatus(Group(r), Report(r), r.Chance(0.5)),
+        r => new ConfigurationVote(Any.Id(r), Group(r), Ballot(r), MaybeConfiguration(r)),
+        r => new ConfigurationVoteReply(
+            Any.Id(r), (Vote)r.Below(3), new ConfigurationAcceptor(Ballot(r), Ballot(r), MaybeConfiguration(r))),
+        r => new RowsGet(Any.Id(r), Group(r), Configuration(r), r.Chance(0.5) ? Any.Key(r) : null, Any.Many(r, 3, Any.Key)),
+        r => new RowsReply(Any.Id(r), Report(r), Any.Many(r, 3, Row), r.Chance(0.5)),
+        r => new VoterProbe(Any.Id(r), r.Next()),
+        r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
+        r => new GroupSurvey(Any.Id(r), Group(r)),
+        r => new GroupSurveyReply(Any.Id(r), r.Next(), Any.Many(r, 3, Report)),
+    ];
+
+    private static Ballot Ballot(Prng r) => new((long)(r.Next() >> (1 + r.Below(60))));
+
+    private static int Epoch(Prng r) => r.Below(Core.Ballot.MaxEpoch);
+
+    private static GroupId Group(Prng r) => new($"type{r.Below(9)}", Any.Partition(r));
+
+    private static Tombstone Tombstone(Prng r) => new(Any.Key(r), Ballot(r));
+
+    private static RowEntry Row(Prng r) => new(Any.Key(r), Ballot(r), r.Chance(0.5), Any.Record(r));
+
+    private static ConsistentOperation Operation(Prng r) => new(
+        (OperationKind)r.Below(3), (WriteCondition)r.Below(4), Ballot(r).Value, r.Chance(0.5) ? Any.Value(r) : null,
+        Any.MaybeSpan(r));
+
+    private static GroupReport Report(Prng r) => new(Configuration(r), (GroupRole)r.Below(7), r.Chance(0.5));
+
+    private static GroupConfiguration? MaybeConfiguration(Prng r) => r.Chance(0.5) ? Configuration(r) : null;
+
+    private static GroupConfiguration Configuration(Prng r) => new(
+        Epoch(r), r.Below(100), [.. Enumerable.Range(0, 1 + r.Below(7)).Select(_ => new Voter(Any.Node(r), r.Next()))],
+        Any.Many(r, 5, Any.Node), r.Chance(0.5));
+}
