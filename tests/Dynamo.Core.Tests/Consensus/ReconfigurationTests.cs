@@ -6,6 +6,7 @@ namespace Dynamo.Core.Tests;
 public sealed class ReconfigurationTests
 {
     private static readonly Key Alice = ConsistentCluster.Key;
+    private static readonly ChangeOrigin Origin = new(new NodeId("n01"), "test", default);
     private static readonly Key[] Keys = [.. Enumerable.Range(0, 24).Select(static i => KeyOf($"k{i}"))];
 
     [Fact]
@@ -135,8 +136,8 @@ public sealed class ReconfigurationTests
 
         Assert.Equal("", c.Cluster.Change(old[0], force: false,
         [
-            .. added.Select(static node => new MembershipChange.Join(new RingMember(node))),
-            .. old.Select(static node => new MembershipChange.Leave(node)),
+            .. added.Select(static node => new MembershipChange.Join(new RingMember(node), Origin)),
+            .. old.Select(static node => new MembershipChange.Leave(node, Origin)),
         ]));
 
         c.RunUntil(() => c.Cluster.IsSettled(2));
@@ -156,7 +157,7 @@ public sealed class ReconfigurationTests
         var (at, joining) = (c.Owners[1], new NodeId("n11"));
         c.Cluster.Add(joining);
         c.Run(2);
-        Assert.Equal("", c.Cluster.Change(at, force: false, new MembershipChange.Join(new RingMember(joining))));
+        Assert.Equal("", c.Cluster.Change(at, force: false, new MembershipChange.Join(new RingMember(joining), Origin)));
 
         var latest = Keys.Select(key => c.Cluster.Get(at, key)).ToList();
         while (!c.Cluster.IsSettled(2))
@@ -179,7 +180,7 @@ public sealed class ReconfigurationTests
         c.Cluster.Kill(c.Owners[0], wipe: true);
         c.Run(10);
 
-        Assert.Equal("", c.Cluster.Change(c.Owners[1], force: true, new MembershipChange.Remove(c.Owners[0])));
+        Assert.Equal("", c.Cluster.Change(c.Owners[1], force: true, new MembershipChange.Remove(c.Owners[0], Origin)));
 
         c.RunUntil(() => c.Cluster.IsSettled(2));
         c.Settle();

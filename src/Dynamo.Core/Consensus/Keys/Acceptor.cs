@@ -29,10 +29,10 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         var (id, key, ballot, record) = accept;
         if (ReadForVote(from, id, key, ballot.Epoch, out _, mayOmitValue: true) is not { } row) return;
 
-        var reply = new PaxosReply(id, Vote.Granted, ballot.Next, ballot, Record.Empty);
+        var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
         if (row.Accepted == ballot) node.Write([], () => node.Send(from, reply));
         else if (row.Exists ? ballot < row.Promised : ballot <= group.State.Floor) Reject(from, id, row);
-        else Store(key, new ConsistentRow(ballot.Next, ballot, record), from, reply);
+        else Store(key, new ConsistentRow(ballot.Next(), ballot, record), from, reply);
     }
 
     /// <summary>Reports the accepted ballot without promising anything.</summary>

@@ -17,8 +17,8 @@ internal readonly record struct Ballot(long Value)
 
     public bool IsNone => Value == 0;
 
-    /// <summary>The same proposer's ballot in the next round, which an accept also promises.</summary>
-    public Ballot Next => new(Value + (1 << VoterBits));
+    /// <summary>Returns the same proposer's ballot in the next round, which an accept also promises.</summary>
+    public Ballot Next() => new(Value + (1 << VoterBits));
 
     public static bool operator <(Ballot a, Ballot b) => a.Value < b.Value;
 

@@ -103,9 +103,9 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         var epoch = group.Configuration.Epoch;
         _latest = (row.Accepted, row.Record);
         if (Node.ChosenBallots.Take(key) is { } chosen && chosen.Epoch == epoch && chosen.Round <= Ballot.HighRound
-            && row.Accepted == chosen && row.Promised == chosen.Next)
+            && row.Accepted == chosen && row.Promised == chosen.Next())
         {
-            _highestSeen = _ballot = chosen.Next;
+            _highestSeen = _ballot = chosen.Next();
             SendAccept();
             return true;
         }
