@@ -37,7 +37,7 @@ internal static class CommandLine
     /// <returns>The exit code.</returns>
     public static async Task<int> Run(IReadOnlyList<string> args, Terminal terminal)
     {
-        var parse = Parse(args, terminal);
+        var parse = Parse(args, Root(terminal));
         if (UsageErrors.Of(parse, args) is { Count: > 0 } errors)
         {
             foreach (var message in errors) await terminal.Error.WriteLineAsync(MaskPasswords(message, args));
@@ -78,12 +78,13 @@ internal static class CommandLine
         .OfType<OptionResult>().SelectMany(static option => option.Tokens).Select(static token => token.Value);
 
     /// <summary>Parses a command line without running it.</summary>
-    public static ParseResult Parse(IReadOnlyList<string> args, Terminal terminal)
+    public static ParseResult Parse(IReadOnlyList<string> args, RootCommand root)
     {
-        var root = Root(terminal);
-        var parse = Parse(root, args);
+        var parse = ParseInTwoPasses(root, args);
         // Keys may look like /h or /?, so these request help only if the command line is otherwise invalid.
-        return parse.Errors.Count > 0 && args is [.., "/h" or "/?"] ? Parse(root, [.. args.SkipLast(1), "--help"]) : parse;
+        return parse.Errors.Count > 0 && args is [.., "/h" or "/?"]
+            ? ParseInTwoPasses(root, [.. args.SkipLast(1), "--help"])
+            : parse;
     }
 
     /// <summary>Returns a command and all commands below it.</summary>
@@ -91,7 +92,7 @@ internal static class CommandLine
 
     // A command's validators read option values, which throws if one is missing or malformed. They therefore run in a
     // second pass, once every value is known to convert.
-    private static ParseResult Parse(RootCommand root, IReadOnlyList<string> args)
+    private static ParseResult ParseInTwoPasses(RootCommand root, IReadOnlyList<string> args)
     {
         // Arguments may look like response files (@name) or bundled options (-05, -hot).
         var literal = new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false };
@@ -124,6 +125,7 @@ internal static class CommandLine
         root.Subcommands.Add(PreflistCommand.Create(session));
         root.Subcommands.Add(KeysCommand.Create(session));
         root.Subcommands.Add(FindCommand.Create(session));
+        root.Subcommands.Add(WatchCommand.Create(session));
         root.Subcommands.Add(BucketsCommand.Create(session));
         root.Subcommands.Add(PropsCommand.Create(session));
         root.Subcommands.Add(BucketTypeCommand.Create(session));

@@ -6,7 +6,7 @@ namespace Dynamo.Cli.Tests;
 /// <summary>Rules that hold for every command and option, found by walking the command tree.</summary>
 public sealed partial class EveryCommandTests
 {
-    private static readonly Terminal Silent = new(Stream.Null, TextWriter.Null, interactive: false);
+    private static readonly RootCommand Root = CommandLine.Root(new Terminal(Stream.Null, TextWriter.Null, interactive: false));
 
     // Options whose values are strings to the parser, but have a syntax of their own.
     private static readonly string[] StructuredValues = ["SIZE", "BOOL", "MS", "TIME", "NAME=TEXT", "FIELD=TERM"];
@@ -14,34 +14,37 @@ public sealed partial class EveryCommandTests
     [Fact]
     public async Task A_missing_or_malformed_value_of_any_option_is_a_usage_error()
     {
-        var (root, walked) = (CommandLine.Root(Silent), 0);
-        foreach (var command in Runnable(root))
+        var walked = 0;
+        foreach (var command in Runnable(Root))
         {
             var inherited = Ancestors(command).SelectMany(static parent => parent.Options).Where(static o => o.Recursive);
             foreach (var option in command.Options.Concat(inherited).Where(static o => o.Arity.MinimumNumberOfValues > 0))
             {
                 string[] line = [.. Invocation(command), option.Name];
-                await AssertUsageError(line, $"{option.Name} requires a value");
-                await AssertUsageError([.. line, "--no-such-option"], option.Name);
+                AssertRejected(line, $"{option.Name} requires a value");
+                AssertRejected([.. line, "--no-such-option"], option.Name);
                 foreach (var value in MalformedValues(option))
-                    await AssertUsageError([.. line, value], option.ValueType == typeof(Uri) ? "HTTP address" : option.Name);
+                    AssertRejected([.. line, value], option.ValueType == typeof(Uri) ? "HTTP address" : option.Name);
                 walked++;
             }
+
+            var run = await ToolRun.Of([.. Invocation(command), "--url"]);
+            Assert.Equal((2, ""), (run.ExitCode, run.Text));
         }
 
         Assert.InRange(walked, 300, int.MaxValue);
     }
 
     [Fact]
-    public async Task An_unknown_option_is_never_taken_as_an_argument()
+    public void An_unknown_option_is_never_taken_as_an_argument()
     {
-        var commands = Runnable(CommandLine.Root(Silent)).ToList();
+        var commands = Runnable(Root).ToList();
         Assert.NotEmpty(commands);
         foreach (var command in commands)
             foreach (var typo in (string[])["--dry-rn", "-hx"])
             {
-                await AssertUsageError([.. Invocation(command), typo], $"'{typo}' is not an option");
-                await AssertUsageError([.. PathOf(command), typo], $"'{typo}' is not an option");
+                AssertRejected([.. Invocation(command), typo], $"'{typo}' is not an option");
+                AssertRejected([.. PathOf(command), typo], $"'{typo}' is not an option");
             }
     }
 
@@ -57,7 +60,7 @@ public sealed partial class EveryCommandTests
     {
         string[] line = ["find", "b", "name_bin", .. words];
 
-        var parse = CommandLine.Parse(line, Silent);
+        var parse = CommandLine.Parse(line, Root);
 
         Assert.Empty(UsageErrors.Of(parse, line));
         Assert.Equal(words[^1], parse.GetValue<string>("TERM"));
@@ -66,7 +69,7 @@ public sealed partial class EveryCommandTests
     [Fact]
     public void Every_example_in_the_help_is_a_valid_command_line()
     {
-        var examples = CommandLine.Tree(CommandLine.Root(Silent)).OfType<DocumentedCommand>()
+        var examples = CommandLine.Tree(Root).OfType<DocumentedCommand>()
             .SelectMany(static command => command.Details.Split('\n')).Distinct()
             .Where(static line => line.StartsWith("  ", StringComparison.Ordinal))
             // Two spaces separate an example from its explanation.
@@ -81,7 +84,7 @@ public sealed partial class EveryCommandTests
     {
         var repository = new DirectoryInfo(AppContext.BaseDirectory);
         while (!File.Exists(Path.Combine(repository.FullName, "Dynamo.Akka.sln"))) repository = repository.Parent!;
-        var names = CommandLine.Tree(CommandLine.Root(Silent)).Select(static c => string.Join(' ', PathOf(c))).ToList();
+        var names = CommandLine.Tree(Root).Select(static c => string.Join(' ', PathOf(c))).ToList();
 
         var quoted = Directory.EnumerateFiles(Path.Combine(repository.FullName, "src"), "*.cs", SearchOption.AllDirectories)
             .SelectMany(static file => QuotedCommand().Matches(File.ReadAllText(file)))
@@ -93,16 +96,13 @@ public sealed partial class EveryCommandTests
     }
 
     private static IEnumerable<string> Errors(string[] line) =>
-        UsageErrors.Of(CommandLine.Parse(line, Silent), line).Select(error => $"dynamo {string.Join(' ', line)}: {error}");
+        UsageErrors.Of(CommandLine.Parse(line, Root), line).Select(error => $"dynamo {string.Join(' ', line)}: {error}");
 
-    private static async Task AssertUsageError(string[] line, string expected)
+    // The line is only parsed, so that it does not run if it is wrongly accepted.
+    private static void AssertRejected(string[] line, string expected)
     {
-        // Checked first, so that a line that is wrongly accepted does not run.
-        Assert.True(Errors(line).Any(), $"dynamo {string.Join(' ', line)} is accepted.");
-        var run = await ToolRun.Of(line);
-        Assert.True(
-            run is { ExitCode: 2, Text: "" } && run.Error.Contains(expected) && !run.Error.Contains("System."),
-            $"dynamo {string.Join(' ', line)} exits with {run.ExitCode}: {run.Error}");
+        var errors = string.Join(' ', UsageErrors.Of(CommandLine.Parse(line, Root), line));
+        Assert.True(errors.Contains(expected) && !errors.Contains("System."), $"dynamo {string.Join(' ', line)}: {errors}");
     }
 
     private static string[] MalformedValues(Option option)

@@ -27,7 +27,7 @@ internal static class BucketTypeCommand
         Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed.
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
-        'dynamo restore --whole-cluster'. It is safe to repeat.
+        'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It is safe to repeat.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm

@@ -216,7 +216,7 @@ public class IndexTests
 
     [Theory]
     [InlineData("colour_bin", "(", "is invalid")]
-    [InlineData("colour_bin", "(?=a)b", "is not supported. Remove lookaround")]
+    [InlineData("colour_bin", "(?=a)b", "is not supported. Rewrite it without lookaround")]
     [InlineData("age_int", "1", "cannot be used with an integer field")]
     [InlineData("age", "", "is not a valid index field")]
     public void An_invalid_query_is_rejected_with_a_message(string field, string pattern, string message)
