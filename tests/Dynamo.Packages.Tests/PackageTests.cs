@@ -51,14 +51,16 @@ public sealed class PackageTests(PackageFixture outside)
         Assert.Empty((await Orders("to=2020-01-01T00:00:00Z")).Items);
         await Send(HttpMethod.Put, "/name?name=alic");
         Assert.Empty((await Orders("")).Items);
-        using var foreign = await browser.GetAsync(new Uri($"/orders?continuation={first.Continuation}", UriKind.Relative));
+        using var foreign = await browser.GetAsync(
+            new Uri($"/orders?continuation={first.Continuation}", UriKind.Relative));
         Assert.Equal(HttpStatusCode.BadRequest, foreign.StatusCode);
 
         async Task<(List<string?> Items, string? Continuation)> Orders(string query)
         {
             using var page = JsonDocument.Parse(await Send(HttpMethod.Get, $"/orders?{query}"));
             var items = page.RootElement.GetProperty("items").EnumerateArray()
-                .Select(static order => order.GetProperty("value").GetProperty("items")[0].GetProperty("key").GetString());
+                .Select(static order => order.GetProperty("value").GetProperty("items")[0])
+                .Select(static item => item.GetProperty("key").GetString());
             return ([.. items], page.RootElement.GetProperty("continuation").GetString());
         }
 
@@ -132,11 +134,13 @@ public sealed class PackageTests(PackageFixture outside)
         }
 
         var page = File.ReadAllText(Path.Combine(PackageFixture.Checkout, "docs", "reference", "packages.md"));
-        Assert.Equal(packed, new SortedSet<string>(Regex.Matches(page, @"`(Dynamo\.[\w.]+)`").Select(static m => m.Groups[1].Value)));
+        var listed = Regex.Matches(page, @"`(Dynamo\.[\w.]+)`").Select(static m => m.Groups[1].Value);
+        Assert.Equal(packed, new SortedSet<string>(listed));
         var packable = Directory.GetDirectories(Path.Combine(PackageFixture.Checkout, "src"))
             .SelectMany(static directory => Directory.GetFiles(directory, "*.csproj"))
-            .Where(static project => XDocument.Load(project).Descendants("IsPackable").Any(static e => e.Value == "true"));
-        Assert.Equal(packed, new SortedSet<string>(packable.Select(static project => Path.GetFileNameWithoutExtension(project))));
+            .Where(static file => XDocument.Load(file).Descendants("IsPackable").Any(static e => e.Value == "true"))
+            .Select(static file => Path.GetFileNameWithoutExtension(file));
+        Assert.Equal(packed, new SortedSet<string>(packable));
     }
 
     [Fact]

@@ -251,9 +251,11 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             Assert.True(listed.SequenceEqual(engine.ScanKeys(partition, bucket, after, limit)), $"{where}: keys");
             var before = after ?? Keys[^1];
             var preceding = expected.Records
-                .Where(x => x.Key.Item1 == partition && x.Key.Item2.Bucket == before.Bucket && x.Key.Item2.CompareTo(before) < 0)
+                .Where(x => x.Key.Item1 == partition && x.Key.Item2.Bucket == before.Bucket)
+                .Where(x => x.Key.Item2.CompareTo(before) < 0)
                 .Select(x => (x.Key.Item2, x.Value.Record.IsDeleted)).Reverse().Take(limit).ToList();
-            Assert.True(preceding.SequenceEqual(engine.ScanKeysDescending(partition, before, limit)), $"{where}: keys before");
+            Assert.True(
+                preceding.SequenceEqual(engine.ScanKeysDescending(partition, before, limit)), $"{where}: keys before");
             Assert.Equal(preceding, DescendingScans.OfKeys(engine, partition, before, limit));
         }
 
@@ -300,7 +302,8 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         var descending = range with { IsDescending = true };
         var reversed = IndexOf(expected.Records.Select(static x => (x.Key.Item1, x.Key.Item2, x.Value)), descending)
             .Reverse().Take(limit);
-        Assert.True(reversed.SequenceEqual(engine.ScanIndexDescending(descending, limit)), $"{where}: index {descending}");
+        Assert.True(
+            reversed.SequenceEqual(engine.ScanIndexDescending(descending, limit)), $"{where}: index {descending}");
         if (rows.Count > 0) Count("index row");
         if (rows.Count > limit) Count("page of an index ends within");
         if (rows.Exists(row => Key.TryIn(range.Bucket, row.Place.Name.Span, out var key) && model.IsQueued(row.Partition, key))) Count("index row of a queued record");

@@ -137,7 +137,10 @@ public sealed class SqliteIndexTests : IDisposable
         var steps = new List<string>();
         while (plan.Step()) steps.Add(plan.Text(3));
         Assert.Equal(
-            [$"SEARCH term USING PRIMARY KEY (f=? AND {bounds})", "SEARCH record USING PRIMARY KEY (p=? AND b=? AND n=?) LEFT-JOIN"],
+            [
+                $"SEARCH term USING PRIMARY KEY (f=? AND {bounds})",
+                "SEARCH record USING PRIMARY KEY (p=? AND b=? AND n=?) LEFT-JOIN",
+            ],
             steps.Where(static step => step.Contains(" USING PRIMARY KEY ", StringComparison.Ordinal)));
         Assert.DoesNotContain(steps, static step => step.Contains("SCAN ", StringComparison.Ordinal) || step.Contains("TEMP", StringComparison.Ordinal));
     }

@@ -3,7 +3,7 @@ namespace Dynamo.Client;
 /// <content>Secondary index queries.</content>
 public partial interface IDynamoClient
 {
-    /// <summary>Streams the objects that match a query, in its order. An object appears once per matching term.</summary>
+    /// <summary>Streams the objects that match a query, in its order, once per matching term.</summary>
     /// <remarks>
     /// Objects are read on demand, several at a time, and those that no longer match are skipped. Results are not a
     /// snapshot: concurrent writes may or may not appear.

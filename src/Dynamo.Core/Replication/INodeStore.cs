@@ -74,7 +74,7 @@ public interface INodeStore
     IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => IndexRows.OfRecords(this, range, limit);
 
     /// <summary>Works like <see cref="ScanIndex"/> for a range with <see cref="IndexRange.IsDescending"/>.</summary>
-    /// <remarks>The default implementation scans the remaining range in ascending order; an override should seek.</remarks>
+    /// <remarks>The default implementation scans the remaining range forwards; an override should seek.</remarks>
     IReadOnlyList<IndexRow> ScanIndexDescending(IndexRange range, int limit) =>
         DescendingScans.OfIndex(this, range, limit);
 

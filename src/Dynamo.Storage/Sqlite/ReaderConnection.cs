@@ -61,7 +61,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         ScanRecords(partition, range, corruptKeys)
             .Select(static at => (at.Key, at.Row.Number(2) == (long)RowKind.Deleted));
 
-    /// <summary>Returns the keys that precede a key in its bucket, in descending order, skipping corrupt rows.</summary>
+    /// <summary>Returns the keys of intact rows that precede a key in its bucket, in descending order.</summary>
     /// <remarks>As in an ascending scan, only an intact row can end the range.</remarks>
     public IEnumerable<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before)
     {

@@ -58,7 +58,8 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         await Order.Place(dynamo, "ann");
         await new Cart(dynamo, "bob").Add("eggs");
         await Order.Place(dynamo, "bob");
-        Assert.Equal(["honey", "bread"], (await Order.Page(dynamo, "ann")).Items.Select(static order => order.Value!.Items[0].Key));
+        var page = await Order.Page(dynamo, "ann");
+        Assert.Equal(["honey", "bread"], page.Items.Select(static order => order.Value!.Items[0].Key));
         Assert.Equal("eggs", Assert.Single((await Order.Page(dynamo, "bob")).Items).Value!.Items[0].Key);
         Assert.Empty((await Order.Page(dynamo, "nobody")).Items);
     }

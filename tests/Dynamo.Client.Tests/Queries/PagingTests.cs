@@ -65,7 +65,8 @@ public sealed class PagingTests : IAsyncLifetime
         Assert.Empty(await Keys(period with { From = Noon.AddHours(6), Descending = true }));
         Assert.Equal(10, (await Keys(new IndexQuery("number") { From = 6 })).Count);
         Assert.Equal(
-            [2, 3, 4, 5], await _client.FindAsync<Order>(Bucket, period).Select(static o => o.Value!.Number).ToListAsync());
+            [2, 3, 4, 5],
+            await _client.FindAsync<Order>(Bucket, period).Select(static o => o.Value!.Number).ToListAsync());
     }
 
     [Fact]
@@ -107,8 +108,10 @@ public sealed class PagingTests : IAsyncLifetime
     {
         await Write("ann", 5);
         foreach (var size in (int[])[0, 1001])
-            await Assert.ThrowsAsync<ArgumentOutOfRangeException>("pageSize", () => _client.FindKeysPageAsync(Bucket, OfAnn, size));
-        await Assert.ThrowsAsync<ArgumentException>("continuation", () => _client.FindPageAsync<Order>(Bucket, OfAnn, 1, "x"));
+            await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+                "pageSize", () => _client.FindKeysPageAsync(Bucket, OfAnn, size));
+        await Assert.ThrowsAsync<ArgumentException>(
+            "continuation", () => _client.FindPageAsync<Order>(Bucket, OfAnn, 1, "x"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => _client.FindKeysPageAsync(Bucket, new("colour"), 1));
         await Assert.ThrowsAsync<ArgumentException>(() => _client.FindKeysPageAsync("", IndexQuery.Keys, 1));
         Assert.Throws<ArgumentException>("field", () => _client.Find<Order>(Bucket, "customer-placed", "ann"));

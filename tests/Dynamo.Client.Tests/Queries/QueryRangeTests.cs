@@ -151,7 +151,8 @@ public sealed class QueryRangeTests
 
     private static IndexPlace PlaceOf(IndexedField<Row> field, Row row)
     {
-        Assert.True(IndexField.TryRead(field.StoredName, Encoding.UTF8.GetBytes(field.TermsOf(row).Single()), out var term));
+        var text = Encoding.UTF8.GetBytes(field.TermsOf(row).Single());
+        Assert.True(IndexField.TryRead(field.StoredName, text, out var term));
         return new IndexPlace(term, "k"u8.ToArray());
     }
 
