@@ -31,6 +31,8 @@ public sealed class SqliteCorruptKeyTests : IDisposable
             using var engine = SqliteEngine.Open(_folder.Options with { Sync = SyncMode.Process });
             var others = Enumerable.Range(0, Count).Where(i => i != victim).Select(static i => KeyOf(i)).ToList();
 
+            var descending = engine.ScanKeysDescending(P0, KeyOf(Count), 999);
+            Assert.Equal(others, descending.Select(static row => row.Key).Reverse());
             Assert.Equal(others, engine.ScanKeys(P0, null, null, 999).Select(static row => row.Key));
             Assert.Equal([(P0, KeyOf(victim))], engine.TakeDiscardedRows());
             Assert.Equal(Count - 1, engine.Counts().Records);
