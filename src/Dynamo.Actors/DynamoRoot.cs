@@ -88,8 +88,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         Handoff: Start("handoff", () => new HandoffActor(wiring)),
         // Anti-entropy steps are short enough for the request dispatcher, except when they read a backup.
         Sync: Start("anti-entropy", () => new MerkleSyncWorker(wiring), servesRequests: wiring.State.Backup is null),
-        Consensus: Start(
-            "consensus", () => new MachineActor(wiring, wiring.Machines.CreateConsensus(), false), servesRequests: true),
+        Consensus: Start("consensus", () => new ConsensusActor(wiring), servesRequests: true),
         Rehoming: Start("rehoming", () => new MachineActor(wiring, wiring.Machines.CreateHintRehoming(), false)),
         Reaper: Start("reaper", () => new MachineActor(wiring, wiring.Machines.CreateReaper(), false)),
         ClusterJoin: Start("cluster-join", () => new ClusterJoinActor(wiring)),

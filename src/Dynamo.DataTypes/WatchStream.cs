@@ -17,7 +17,8 @@ internal static class WatchStream
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(bucket);
-        var request = new WatchRequest(bucket, Encoding.UTF8.GetBytes(prefix ?? ""), cursor ?? "", WatchRequest.DefaultWait);
+        var request = new WatchRequest(
+            bucket, Encoding.UTF8.GetBytes(prefix ?? ""), cursor ?? "", WatchRequest.DefaultWait);
         if (request.Validate() is { } error) throw Rejected(new BadRequest(error.Message));
         for (var delay = MinRetryDelayMs; ;)
         {

@@ -13,7 +13,8 @@ public sealed class WatchActorTests
     {
         await using var cluster = LoopbackCluster.Of(2);
         await cluster.StartAll();
-        await LoopbackCluster.Until(() => cluster[1].View.FormatLevel >= WatchRequest.Level, "the protocol level is agreed");
+        await LoopbackCluster.Until(
+            () => cluster[1].View.FormatLevel >= WatchRequest.Level, "the protocol level is agreed");
         Assert.Equal("", await cluster[1].SetProperties("b", new BucketProperties { Watch = true }));
         await LoopbackCluster.Until(() => cluster[2].View.PropertiesOf("b").Watch, "both nodes have the property");
         var request = new WatchRequest("b", default, "", WatchRequest.DefaultWait);
@@ -34,6 +35,7 @@ public sealed class WatchActorTests
         }
 
         Assert.Equal(["after", "before"], keys);
-        await LoopbackCluster.Until(() => cluster[2].Counters()[CounterNames.WatchEvents] >= 2, "the events are counted");
+        await LoopbackCluster.Until(
+            () => cluster[2].Counters()[CounterNames.WatchEvents] >= 2, "the events are counted");
     }
 }

@@ -40,7 +40,8 @@ public sealed class WatchTests : IDisposable
         await using var cluster = await Start(new NodeSettings { WatchLogBytes = 1024 });
         string cursor;
         using (var first = await Open(cluster["node1"].Url + "/buckets/carts/watch")) cursor = (await Next(first)).Id;
-        for (var i = 0; i < 50; i++) await cluster["node1"].Put("carts", $"k{i}", "1", options: new PutOptions { W = QuorumSize.All });
+        for (var i = 0; i < 50; i++)
+            await cluster["node1"].Put("carts", $"k{i}", "1", options: new PutOptions { W = QuorumSize.All });
         using var second = await Open(cluster["node2"].Url + $"/buckets/carts/watch?cursor={cursor}");
         Assert.Equal("reset", (await Next(second)).Name);
     }
@@ -60,7 +61,8 @@ public sealed class WatchTests : IDisposable
     public async Task A_stream_needs_a_token_holds_no_request_slot_and_ends_when_the_server_drains()
     {
         await using var cluster = await Start();
-        var options = new HttpOptions { MaxConcurrentRequests = 1, Tokens = [new AccessToken("reader", Right.Read) { Token = "t" }] };
+        var reader = new AccessToken("reader", Right.Read) { Token = "t" };
+        var options = new HttpOptions { MaxConcurrentRequests = 1, Tokens = [reader] };
         await using var http = await DynamoHttp.StartAsync(cluster["node1"].Port, options);
         Assert.Equal(HttpStatusCode.Unauthorized, await StatusOf(http.Url + "/buckets/carts/watch"));
 
@@ -77,8 +79,10 @@ public sealed class WatchTests : IDisposable
     {
         await using var cluster = await Start();
         Assert.Equal(HttpStatusCode.BadRequest, await StatusOf(cluster["node1"].Url + "/buckets/other/watch"));
-        Assert.Equal(HttpStatusCode.BadRequest, await StatusOf(cluster["node1"].Url + "/buckets/carts/watch?cursor=%0Aid"));
-        await Assert.ThrowsAsync<DynamoException>(async () => await cluster["node1"].WatchAsync("other").FirstAsync(_timeout.Token));
+        Assert.Equal(
+            HttpStatusCode.BadRequest, await StatusOf(cluster["node1"].Url + "/buckets/carts/watch?cursor=%0Aid"));
+        await Assert.ThrowsAsync<DynamoException>(
+            async () => await cluster["node1"].WatchAsync("other").FirstAsync(_timeout.Token));
     }
 
     [Fact]
@@ -86,11 +90,13 @@ public sealed class WatchTests : IDisposable
     {
         await using var cluster = await Start();
         await cluster.CreateBucketType("sets", Watched with { DataType = DataKind.Set }, _timeout.Token);
-        await using var events = cluster["node1"].WatchAsync(TypedBucket.Name("sets", "tags")).GetAsyncEnumerator(_timeout.Token);
+        await using var events = cluster["node1"].WatchAsync(TypedBucket.Name("sets", "tags"))
+            .GetAsyncEnumerator(_timeout.Token);
         Assert.True(await events.MoveNextAsync());
         Assert.Equal(WatchEventKind.Started, events.Current.Kind);
 
-        using var update = new StringContent("""{"add_all":["new","sale"]}""", new MediaTypeHeaderValue("application/json"));
+        using var update = new StringContent(
+            """{"add_all":["new","sale"]}""", new MediaTypeHeaderValue("application/json"));
         using var response = await _client.PostAsync(
             new Uri(cluster["node2"].Url + "/types/sets/buckets/tags/datatypes/shoes"), update, _timeout.Token);
         response.EnsureSuccessStatusCode();
@@ -111,7 +117,8 @@ public sealed class WatchTests : IDisposable
         await cluster.WhenConnected(_timeout.Token);
         Assert.Equal("", await cluster["node1"].Port.SetProperties("carts", Watched));
         using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        while (!cluster.Nodes.All(static node => node.Port.Properties("carts").Watch)) await poll.WaitForNextTickAsync(_timeout.Token);
+        while (!cluster.Nodes.All(static node => node.Port.Properties("carts").Watch))
+            await poll.WaitForNextTickAsync(_timeout.Token);
         return cluster;
     }
 
@@ -126,7 +133,8 @@ public sealed class WatchTests : IDisposable
         using var request = new HttpRequestMessage(HttpMethod.Get, url);
         if (lastEventId is not null) request.Headers.Add("Last-Event-ID", lastEventId);
         var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, _timeout.Token);
-        Assert.Equal((HttpStatusCode.OK, "text/event-stream"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
+        Assert.Equal(
+            (HttpStatusCode.OK, "text/event-stream"), (response.StatusCode, response.Content.Headers.ContentType?.MediaType));
         return new StreamReader(await response.Content.ReadAsStreamAsync(_timeout.Token));
     }
 
@@ -137,7 +145,8 @@ public sealed class WatchTests : IDisposable
         while (await stream.ReadLineAsync(_timeout.Token) is { } line)
         {
             if (line.Split(": ", 2) is [var field, var value]) fields[field] = value;
-            else if (fields.TryGetValue("data", out var data)) return (fields["event"], fields.GetValueOrDefault("id", ""), data);
+            else if (fields.TryGetValue("data", out var data))
+                return (fields["event"], fields.GetValueOrDefault("id", ""), data);
         }
 
         throw new EndOfStreamException();

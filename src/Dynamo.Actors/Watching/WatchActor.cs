@@ -21,7 +21,8 @@ internal sealed class WatchActor : MachineActor
         switch (message)
         {
             case ReportsPending:
-                foreach (var report in Wiring.Watches.TakeReports()) _service.OnMessage(Wiring.Self, report, now, Effects);
+                foreach (var report in Wiring.Watches.TakeReports())
+                    _service.OnMessage(Wiring.Self, report, now, Effects);
                 return true;
             case Submission { Request: WatchRequest request } submission:
                 _receivers[_service.Request(request, now, Effects)] = submission.Receiver;

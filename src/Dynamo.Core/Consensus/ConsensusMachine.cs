@@ -26,6 +26,12 @@ internal sealed class ConsensusMachine : INodeMachine
 
     public Instant Deadline => _node.Scheduler.Deadline;
 
+    /// <inheritdoc cref="ConsensusNode.LatestView"/>
+    public Func<ClusterView?> LatestView { init => _node.LatestView = value; }
+
+    /// <inheritdoc cref="ChangeReporter.TakeAll"/>
+    public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
+
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
         if (view.ConsistentTypes.IsEmpty || view.VoterId == 0) return;
@@ -77,6 +83,7 @@ internal sealed class ConsensusMachine : INodeMachine
         if (!_node.TryComplete(id, out var onDurable)) return;
         if (result.Ok)
         {
+            _node.Changes.OnWritten(id, effects);
             onDurable?.Invoke();
             return;
         }
@@ -98,10 +105,13 @@ internal sealed class ConsensusMachine : INodeMachine
     private void Reload()
     {
         var (old, oldGroups) = (_node, _groups);
+        // Some of the pending writes may have succeeded, and their completions will be ignored.
+        if (TakeUnreportedChanges() is { } changed) old.Send(old.Self, changed);
         oldGroups.AbortOperations();
         _node = new ConsensusNode(old.Self, old.Store, old.Settings, old.Session, _random.Next())
         {
             View = old.View,
+            LatestView = old.LatestView,
             Now = old.Now,
             Effects = old.Effects,
         };

@@ -12,6 +12,7 @@ internal sealed class ConsensusNode
 
     public ConsensusNode(NodeId self, INodeStore store, NodeSettings settings, ulong session, ulong entropy)
     {
+        Changes = new ChangeReporter(self, () => LatestView() ?? View);
         (Self, Store, Settings, Session, _random) = (self, store, settings, session, new Prng(entropy));
         _lastWriteId = _random.Next() >> 8;
         Scheduler = new ConsensusScheduler(_random.Next());
@@ -29,6 +30,11 @@ internal sealed class ConsensusNode
     public ulong Session { get; }
 
     public ClusterView View { get; set; } = null!;
+
+    /// <summary>The source of the node's latest view, which may be newer than <see cref="View"/>.</summary>
+    public Func<ClusterView?> LatestView { get; set; } = static () => null;
+
+    public ChangeReporter Changes { get; }
 
     public Instant Now { get; set; }
 
@@ -78,6 +84,9 @@ internal sealed class ConsensusNode
         _pendingWrites.Add(id, onDurable);
         Effects.Write(id, changes);
     }
+
+    /// <summary>Notes a key whose value the next write changes, to report it to watchers once it is durable.</summary>
+    public void ReportToWatchers(Key key) => Changes.Note(key, new WriteId(_lastWriteId + 1));
 
     /// <summary>Ends a write. Returns false if it was started before the last failure.</summary>
     public bool TryComplete(WriteId id, out Action? onDurable) => _pendingWrites.Remove(id, out onDurable);

@@ -264,8 +264,9 @@ public sealed partial class DynamoNode
         foreach (var queued in _queued.FindAll(input => input.Mailbox == mailbox)) queued.Input(service, now, discarded);
         foreach (var reply in discarded.List.OfType<Effect.Reply>()) effects.Add(reply);
         service.Stop(effects);
-        return service.Seal(
-            _replicas.Values.Select(static replica => ((Replica)replica.Machine).TakeUnreportedChanges()).OfType<RowsChanged>());
+        var owed = _replicas.Values.Select(static replica => ((Replica)replica.Machine).TakeUnreportedChanges())
+            .Append((_consensus?.Machine as ConsensusMachine)?.TakeUnreportedChanges());
+        return service.Seal(owed.OfType<RowsChanged>());
     }
 
     private Mailbox WatchMailbox() => _watch ??= StartMachine(_machines.CreateWatchService(_watchSeed));

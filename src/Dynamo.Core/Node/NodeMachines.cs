@@ -42,7 +42,7 @@ internal sealed class NodeMachines(
 
     public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
 
-    public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy());
+    public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy()) { LatestView = View };
 
     public PageReader CreatePageReader() => new(self, store, settings);
 

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Dynamo.Core;
 
-/// <summary>The keys of one bucket that have changed on this node, in order, with consecutive sequence numbers.</summary>
+/// <summary>The keys of one bucket that have changed on this node, with consecutive sequence numbers.</summary>
 /// <param name="bucket">The bucket.</param>
 /// <param name="nVal">The bucket's n_val. The log is discarded if that changes, because the owners do.</param>
 /// <param name="start">The log's id, and the sequence number of its first entry.</param>

@@ -58,7 +58,7 @@ internal sealed class ChangeLogServer
         return true;
     }
 
-    /// <summary>Handles a request. It is ignored, and its sender retries, until gossip turns the bucket's watch on.</summary>
+    /// <summary>Handles a request. It is ignored until this node knows that the bucket is watched.</summary>
     public void OnGet(NodeId from, ChangesGet get, ClusterView view, Instant now, Effects effects)
     {
         if (!_logs.TryGetValue(get.Bucket, out var served))

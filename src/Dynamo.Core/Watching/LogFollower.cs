@@ -34,7 +34,7 @@ internal sealed class LogFollower(NodeId member, string bucket, NodeSettings set
         else if (now >= _retryAt) Request(waits: false, now, effects);
     }
 
-    /// <summary>Requests an immediate response, in case the member has restarted and lost the waiting request.</summary>
+    /// <summary>Requests an immediate response, in case the member has lost the waiting request.</summary>
     public void Refresh(Instant now, Effects effects)
     {
         if (IsReachable && !_isRefreshing) Request(waits: false, now, effects);

@@ -15,7 +15,7 @@ internal sealed record ChangesGet(string Bucket, LogPosition From, bool Waits) :
 /// <summary>The response to <see cref="ChangesGet"/>.</summary>
 /// <param name="Bucket">The bucket.</param>
 /// <param name="Requested">The position in the request.</param>
-/// <param name="Start">The position of the first key, whose log id differs from the requested one after a restart.</param>
+/// <param name="Start">The position of the first key. After a restart it has a new log id.</param>
 /// <param name="Keys">Consecutive entries of the log.</param>
 /// <param name="IsGap">Whether the requested position is trimmed or unknown, so that entries were skipped.</param>
 internal sealed record ChangesGetReply(

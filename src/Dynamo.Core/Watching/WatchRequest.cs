@@ -24,7 +24,7 @@ internal sealed record WatchRequest(string Bucket, ReadOnlyMemory<byte> Prefix, 
     {
         if (Key.ValidateBucket(TypedBucket.BucketOf(Bucket)) is { } error) return error;
         if (Prefix.Length > Key.MaxNameBytes)
-            return DynamoError.Invalid($"The prefix has {Prefix.Length} bytes; at most {Key.MaxNameBytes} are allowed.");
+            return DynamoError.Invalid($"The prefix has {Prefix.Length} bytes; the limit is {Key.MaxNameBytes}.");
         if (Cursor.Length > WatchCursor.MaxLength) return DynamoError.Invalid(WatchCursor.InvalidMessage);
         return Wait < TimeSpan.Zero || Wait > MaxWait ? DynamoError.Invalid("The wait must be 0 to 1 minute.") : null;
     }

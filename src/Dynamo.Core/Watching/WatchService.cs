@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>A node's part in watches: it logs its own changes, and serves consumers from the logs of all members.</summary>
+/// <summary>The state machine that logs a node's changes, and serves watches from the logs of all members.</summary>
 /// <remarks>
 /// <code>
 ///   replica --RowsChanged--> ChangeLogServer --ChangesGetReply--> LogFollower --> WatchPoll --WatchPage--> consumer
@@ -39,7 +39,7 @@ internal sealed class WatchService : INodeMachine
     public Instant Deadline =>
         Instant.Min(Instant.Min(_logs.Deadline, _timers.Deadline), Instant.Min(_statistics.Deadline, _writeCellAt));
 
-    /// <summary>The change that invalidates the saved logs, or null. It must precede every write of a replica.</summary>
+    /// <summary>The change that invalidates the saved logs, or null. It must precede all row changes.</summary>
     /// <remarks><see cref="Start"/> writes it too, and retries it if it fails.</remarks>
     public StoreChange? Unseal => _hasCell ? ChangeLogStore.Running(_logs.Lineage, _store) : null;
 
@@ -138,7 +138,7 @@ internal sealed class WatchService : INodeMachine
     }
 
     /// <summary>Returns the last change of a clean shutdown, which saves the logs, or null if there is none.</summary>
-    /// <param name="unreported">Every report that replicas have made or still owe, and that has not been handled.</param>
+    /// <param name="unreported">The reports that are queued, or that replicas still owe.</param>
     public StoreChange? Seal(IEnumerable<RowsChanged> unreported)
     {
         foreach (var key in unreported.SelectMany(static changed => changed.Keys)) _logs.Append(key, default);
@@ -180,8 +180,8 @@ internal sealed class WatchService : INodeMachine
         var limit = _settings.MaxWatchers;
         if (_statistics.Watchers < limit && (_feeds.Count < limit || _feeds.ContainsKey(request.Bucket))) return null;
         _statistics.CountRejection();
-        return new Overloaded(
-            $"{_view!.Self} has reached its limit of {limit} watchers. Use another node, or raise dynamo.watch.max-watchers.");
+        return new Overloaded($"{_view!.Self} has reached its limit of {limit} watchers. "
+            + "Use another node, or raise dynamo.watch.max-watchers.");
     }
 
     // Returns the reason why this node cannot serve a bucket's watchers, or null.
@@ -191,8 +191,10 @@ internal sealed class WatchService : INodeMachine
         if (_view.Rings?.NotServingError is { } notServing) return new NotReady(notServing.Message);
         if (_view.Rings is { IsAsking: true }) return new NotReady(RingState.AskingSentence(_view.Self));
         if (_view.SelfIndex < 0) return new NotReady($"{_view.Self} is not a member of the cluster.");
-        return BucketTypes.Reject(new ListRequest(bucket), _view) ?? (_view.PropertiesOf(bucket).Watch
+        if (BucketTypes.Reject(new ListRequest(bucket), _view) is { } unknownType) return unknownType;
+        return _view.PropertiesOf(bucket).Watch
             ? null
-            : new BadRequest($"The bucket {TypedBucket.Show(bucket)} cannot be watched. Set its property watch to true."));
+            : new BadRequest(
+                $"The bucket {TypedBucket.Show(bucket)} cannot be watched. Set its property watch to true.");
     }
 }

@@ -14,8 +14,9 @@ internal sealed class WatchStatistics
     /// <summary>The total size of the change logs.</summary>
     public long LogBytes { get; set; }
 
-    public Instant Deadline =>
-        _changes + _events + _resets + _rejected == 0 && _reported == (Watchers, LogBytes) ? Instant.Never : _nextReport;
+    public Instant Deadline => _changes + _events + _resets + _rejected == 0 && _reported == (Watchers, LogBytes)
+        ? Instant.Never
+        : _nextReport;
 
     public void CountChange() => _changes++;
 

@@ -29,7 +29,7 @@ internal sealed class WatchedRing
         ReachesMostMembers = Followers.Count(static follower => follower.IsReachable) > Followers.Length / 2;
     }
 
-    /// <summary>A number that grows when this node starts to read from a new ring, and when that ring is settled.</summary>
+    /// <summary>A number that grows when this node switches to a new ring, and when that ring is settled.</summary>
     /// <remarks>Both reset a watch: a read that followed an event may have gone to the former owners.</remarks>
     public int Stage { get; }
 

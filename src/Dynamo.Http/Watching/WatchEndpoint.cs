@@ -17,7 +17,9 @@ internal static class WatchEndpoint
     public static async Task Get(HttpRequestContext ctx)
     {
         // A browser that reconnects repeats its original URL, so the header is the newer cursor.
-        var cursor = ctx.Request.Headers["Last-Event-ID"] is [{ Length: > 0 } id] ? id : ctx.Target.Query("cursor") ?? "";
+        var cursor = ctx.Request.Headers["Last-Event-ID"] is [{ Length: > 0 } id]
+            ? id
+            : ctx.Target.Query("cursor") ?? "";
         var prefix = KeyText.Bytes(Encoding.UTF8.GetBytes(ctx.Target.Query("prefix") ?? ""));
         // The first poll does not wait, so that the status code is sent at once.
         var request = new WatchRequest(ctx.Bucket, prefix, cursor, TimeSpan.Zero);
@@ -35,7 +37,8 @@ internal static class WatchEndpoint
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ctx.Aborted, ctx.Stopping);
         try
         {
-            await Stream(ctx, request with { Wait = WatchRequest.DefaultWait }, outcome, ended.Token).ConfigureAwait(false);
+            request = request with { Wait = WatchRequest.DefaultWait };
+            await Stream(ctx, request, outcome, ended.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (ctx.Stopping.IsCancellationRequested)
         {
@@ -43,10 +46,12 @@ internal static class WatchEndpoint
         }
     }
 
-    private static async Task Stream(HttpRequestContext ctx, WatchRequest request, Outcome outcome, CancellationToken ended)
+    private static async Task Stream(
+        HttpRequestContext ctx, WatchRequest request, Outcome outcome, CancellationToken ended)
     {
-        while (await ChunkedWriter.Send(ctx, Format(outcome, request.Cursor)).ConfigureAwait(false) && outcome is not BadRequest)
+        while (await ChunkedWriter.Send(ctx, Format(outcome, request.Cursor)).ConfigureAwait(false))
         {
+            if (outcome is BadRequest) return;
             if (outcome is WatchPage page) request = request with { Cursor = page.Cursor };
             else await Task.Delay(RetryDelay, ended).ConfigureAwait(false);
             ended.ThrowIfCancellationRequested();
@@ -63,7 +68,8 @@ internal static class WatchEndpoint
         WatchPage { Keys.IsEmpty: true } page => Encoding.ASCII.GetBytes($": keep-alive\nid: {page.Cursor}\n\n"),
         WatchPage page => Event("changed", page.Cursor, json =>
             json.WriteStrings("keys", page.Keys.Select(static key => KeyText.Of(key.Span)))),
-        _ => Event(outcome is BadRequest ? "rejected" : "unavailable", null, json => json.WriteString("message", outcome.Message)),
+        _ => Event(outcome is BadRequest ? "rejected" : "unavailable", null, json =>
+            json.WriteString("message", outcome.Message)),
     };
 
     // JSON escapes line breaks, so the data is always one line.

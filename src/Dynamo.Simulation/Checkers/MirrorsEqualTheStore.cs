@@ -13,7 +13,8 @@ internal sealed class MirrorsEqualTheStore : Checker
             if (history.IsCalm && mirror.Resets > 0)
                 verdict.Add(this, $"{mirror.Name} was reset {mirror.Resets} times in a run without faults.");
             foreach (var key in mirror.Differences)
-                verdict.Add(this, $"For {key}, {mirror.Name} has {Show(mirror.Mirrored, key)} but the store has {Show(mirror.Stored, key)}.");
+                verdict.Add(this, $"For {key}, {mirror.Name} has {Show(mirror.Mirrored, key)} "
+                    + $"but the store has {Show(mirror.Stored, key)}.");
         }
     }
 

@@ -4,7 +4,8 @@ namespace Dynamo.Simulation;
 
 internal sealed class ConcealLogGaps : Mutant
 {
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
+    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
+        NodeId from, NodeId to, Message message) =>
         [(from, to, message is ChangesGetReply reply ? reply with { IsGap = false } : message)];
 }
 
@@ -12,7 +13,8 @@ internal sealed class SkipLogBacklog : Mutant
 {
     private readonly HashSet<(NodeId Reader, NodeId Owner, LogPosition From)> _catchingUp = [];
 
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message)
+    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
+        NodeId from, NodeId to, Message message)
     {
         if (message is ChangesGet { Waits: false } get) _catchingUp.Add((from, to, get.From));
         return message is ChangesGetReply reply && _catchingUp.Remove((to, from, reply.Requested))
@@ -28,10 +30,13 @@ internal sealed class DropLaterReports : Mutant
     private readonly Dictionary<LogPosition, bool> _isFirst = [];
     private readonly Dictionary<ReadOnlyMemory<byte>, Dictionary<NodeId, int>> _reports = new(KeyNameComparer.Instance);
 
-    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
-        message is ChangesGetReply reply
-            ? [(from, to, reply with { Keys = [.. reply.Keys.Select((key, i) => IsFirst(from, reply.Start.Advance(i), key) ? key : Unused)] })]
-            : [(from, to, message)];
+    public override IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(
+        NodeId from, NodeId to, Message message)
+    {
+        if (message is not ChangesGetReply reply) return [(from, to, message)];
+        var keys = reply.Keys.Select((key, i) => IsFirst(from, reply.Start.Advance(i), key) ? key : Unused);
+        return [(from, to, reply with { Keys = [.. keys] })];
+    }
 
     private bool IsFirst(NodeId owner, LogPosition entry, ReadOnlyMemory<byte> key)
     {

@@ -18,7 +18,7 @@ internal sealed class WatchWorkload
         _mirrors = [new(simulator, "w1", Bucket, "", _random), new(simulator, "w2", Bucket, "k1", _random)];
     }
 
-    /// <summary>Generates an environment of the watch profile. The seed selects the profile that supplies the faults.</summary>
+    /// <summary>Generates an environment, with the faults of the profile that the seed selects.</summary>
     public static SimulationEnvironment Generate(ulong seed, FaultProfile profile, int? nodes, int? operations)
     {
         var random = new Prng(seed ^ 0x3A7D);
@@ -62,14 +62,15 @@ internal sealed class WatchWorkload
         _simulator.After(offAt + 1 + _random.Below(3_000_000), () => SetWatch(true));
     }
 
-    /// <summary>Waits for the mirrors to catch up, and records them beside the bucket's content. Call it last.</summary>
+    /// <summary>Waits for the mirrors to catch up, and records them beside the bucket's content.</summary>
     public void Finish(IEnumerable<Key> keys)
     {
         if (_mirrors.Length == 0) return;
         EnsureWatched();
         foreach (var mirror in _mirrors) mirror.LongestPause = TimeSpan.Zero;
         // Once every value with a time to live has expired, the bucket no longer changes.
-        _simulator.Run((long)(_simulator.Environment.LongestTtl + (2 * _simulator.Environment.ClockError)).TotalMicroseconds);
+        var untilExpired = _simulator.Environment.LongestTtl + (2 * _simulator.Environment.ClockError);
+        _simulator.Run((long)untilExpired.TotalMicroseconds);
         var (stored, unreadable) = ReadAll(keys.Where(static key => key.Bucket == Bucket));
         _simulator.Poll(() => _mirrors.All(mirror => mirror.IsIdle && !Snapshot(mirror).Differences.Any()));
         foreach (var mirror in _mirrors)
@@ -93,8 +94,8 @@ internal sealed class WatchWorkload
             foreach (var key in left.ToList())
                 _simulator.Request(_simulator.Members.First(), new GetRequest(key, WatchMirror.Majority), outcome =>
                 {
-                    if (outcome is { IsSuccess: true } && left.Remove(key) && WatchMirror.Describe(outcome) is { } found)
-                        values.Add(key.NameText, found);
+                    if (outcome is not { IsSuccess: true } || !left.Remove(key)) return;
+                    if (WatchMirror.Describe(outcome) is { } found) values.Add(key.NameText, found);
                 });
             return left.Count == 0;
         });

@@ -9,11 +9,12 @@ internal sealed class WatchConsumer
     public const string Bucket = "carts";
     public const string Reset = "(reset)";
     private readonly VirtualCluster _cluster;
+    private readonly string _bucket;
     private readonly byte[] _prefix;
 
-    public WatchConsumer(VirtualCluster cluster, NodeId at, string prefix = "")
+    public WatchConsumer(VirtualCluster cluster, NodeId at, string prefix = "", string bucket = Bucket)
     {
-        (_cluster, _prefix) = (cluster, Encoding.UTF8.GetBytes(prefix));
+        (_cluster, _bucket, _prefix) = (cluster, bucket, Encoding.UTF8.GetBytes(prefix));
         var first = Assert.IsType<WatchPage>(Poll(at));
         Assert.False(first.IsReset);
         Assert.Empty(first.Keys);
@@ -21,7 +22,7 @@ internal sealed class WatchConsumer
 
     public string Cursor { get; private set; } = "";
 
-    public WatchRequest NextRequest => new(Bucket, _prefix, Cursor, TimeSpan.FromSeconds(4));
+    public WatchRequest NextRequest => new(_bucket, _prefix, Cursor, TimeSpan.FromSeconds(4));
 
     /// <summary>Returns a cluster in which the bucket is watched.</summary>
     public static VirtualCluster Cluster(int nodes = 3, NodeSettings? settings = null)

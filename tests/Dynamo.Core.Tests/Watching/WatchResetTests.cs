@@ -93,9 +93,8 @@ public sealed class WatchResetTests
         for (var i = 0; i < 50; i++) cluster.Put(N1, KeyOf($"k{i}"), "1");
         cluster.Run(Detection);
         Assert.Equal([Reset], consumer.Drain(N1));
-        Assert.InRange(
-            cluster.Observations.Select(static o => o.Observation).OfType<Observation.WatchActivity>().Max(static a => a.LogBytes),
-            900, 1024);
+        var reports = cluster.Observations.Select(static o => o.Observation).OfType<Observation.WatchActivity>();
+        Assert.InRange(reports.Max(static report => report.LogBytes), 900, 1024);
     }
 
     [Fact]
@@ -135,7 +134,8 @@ public sealed class WatchResetTests
         Assert.Equal([Reset], consumer.Drain(added));
 
         var ring = cluster.Machine(N1).Ring;
-        var key = Enumerable.Range(0, 100).Select(static i => KeyOf($"k{i}")).First(k => ring.OwnerOf(ring.PartitionOf(k)) == added);
+        var key = Enumerable.Range(0, 100).Select(static i => KeyOf($"k{i}"))
+            .First(k => ring.OwnerOf(ring.PartitionOf(k)) == added);
         cluster.Put(N1, key, "1");
         Assert.Equal([key.NameText], consumer.Drain(N1));
     }

@@ -30,6 +30,25 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void In_a_consistent_bucket_writes_and_expiry_are_reported_but_failed_conditions_are_not()
+    {
+        var consistent = new ConsistentCluster();
+        var (cluster, bucket) = (consistent.Cluster, ConsistentCluster.Key.Bucket);
+        var properties = cluster.Machine(N1).View!.PropertiesOf(bucket) with { Watch = true };
+        Assert.IsType<Stored>(cluster.SetProperties(N1, bucket, properties));
+        consistent.Run(1);
+        var consumer = new WatchConsumer(cluster, N1, bucket: bucket);
+
+        Assert.IsType<Stored>(cluster.Execute(N2, ConsistentCluster.Write("1", ttl: TimeSpan.FromSeconds(30))));
+        Assert.Equal(["alice"], consumer.Drain(N1));
+        Assert.IsType<ConditionFailed>(cluster.Execute(N3, ConsistentCluster.Write("2", WriteCondition.Absent)));
+        Assert.Equal("1", consistent.Read(N1));
+        Assert.Empty(consumer.Drain(N1));
+        consistent.Run(40);
+        Assert.Equal(["alice"], consumer.Drain(N1));
+    }
+
+    [Fact]
     public void A_prefix_selects_keys()
     {
         var cluster = WatchConsumer.Cluster();
@@ -92,7 +111,8 @@ public sealed class WatchTests
             var outcomes = Enumerable.Range(0, watchers).Select(_ => cluster.Begin(N1, request)).ToList();
             cluster.Put(N2, KeyOf("alice"), "1");
             cluster.Run(TimeSpan.FromSeconds(1));
-            Assert.All(outcomes, static outcome => Assert.Single(Assert.IsType<WatchPage>(Assert.Single(outcome)).Keys));
+            Assert.All(outcomes, static outcome =>
+                Assert.Single(Assert.IsType<WatchPage>(Assert.Single(outcome)).Keys));
             Assert.NotEqual(0, sent);
             return sent;
         }
@@ -143,7 +163,8 @@ public sealed class WatchTests
         var cluster = WatchConsumer.Cluster();
         var valid = new WatchConsumer(cluster, N1).NextRequest;
         Assert.Contains("property watch", Rejection(valid with { Bucket = "other", Cursor = "" }));
-        Assert.Contains("Unknown bucket type", Rejection(valid with { Bucket = TypedBucket.Name("t", "b"), Cursor = "" }));
+        Assert.Contains(
+            "Unknown bucket type", Rejection(valid with { Bucket = TypedBucket.Name("t", "b"), Cursor = "" }));
         Assert.Contains("empty", Rejection(valid with { Bucket = "" }));
         Assert.Contains("wait", Rejection(valid with { Wait = TimeSpan.FromHours(1) }));
         Assert.Equal(WatchCursor.InvalidMessage, Rejection(valid with { Prefix = "a"u8.ToArray() }));
@@ -157,7 +178,8 @@ public sealed class WatchTests
     public void Only_the_last_event_of_a_page_advances_the_cursor()
     {
         var page = new WatchPage(["a"u8.ToArray(), "b"u8.ToArray()], "next", IsReset: false);
-        Assert.Equal([("a", "previous"), ("b", "next")], page.ToEvents("previous").Select(static e => (e.Key, e.Cursor)));
+        Assert.Equal(
+            [("a", "previous"), ("b", "next")], page.ToEvents("previous").Select(static e => (e.Key, e.Cursor)));
     }
 
     private static Key KeyOf(string name) => Key.Of(WatchConsumer.Bucket, name);

@@ -102,6 +102,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
             // This voter has promised nothing in the epoch, so copying one of its ballots amounts to accepting it.
             _newer = _newer[Math.Min(reply.Rows.Length, _newer.Length)..];
+            foreach (var entry in newer) Node.ReportToWatchers(entry.Key);
             Node.Write([.. newer.Select(e => Group.Rows.Put(e.Key, new(e.Accepted, e.Accepted, e.Record)))], Advance);
         }
 

@@ -32,7 +32,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
         if (row.Accepted == ballot) node.Write([], () => node.Send(from, reply));
         else if (row.Exists ? ballot < row.Promised : ballot <= group.State.Floor) Reject(from, id, row);
-        else Store(key, new ConsistentRow(ballot.Next(), ballot, record), from, reply);
+        else Store(key, new(ballot.Next(), ballot, record), from, reply, isChange: !record.HasSameVersions(row.Record));
     }
 
     /// <summary>Reports the accepted ballot without promising anything.</summary>
@@ -102,7 +102,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     private void Reject(NodeId from, RequestId id, ConsistentRow row) =>
         node.Send(from, new PaxosReply(id, Vote.Preempted, PromiseOf(row), row.Accepted, Record.Empty));
 
-    private void Store(Key key, ConsistentRow row, NodeId from, PaxosReply reply)
+    private void Store(Key key, ConsistentRow row, NodeId from, PaxosReply reply, bool isChange = false)
     {
         if (node.IsStoreOverloaded)
         {
@@ -111,6 +111,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             return;
         }
 
+        if (isChange) node.ReportToWatchers(key);
         node.Write([group.Rows.Put(key, row)], () =>
         {
             node.Effects.Observe(Observation.ReplicaWritten.Instance);
