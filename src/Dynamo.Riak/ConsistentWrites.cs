@@ -5,7 +5,7 @@ namespace Dynamo.Riak;
 /// <summary>Translates puts and deletes in a consistent bucket, and their failures.</summary>
 internal static class ConsistentWrites
 {
-    /// <summary>Returns the write for a put, which compares and sets if it has a vclock and otherwise creates.</summary>
+    /// <summary>Returns the write for a put, which compares and sets with a vclock and otherwise creates.</summary>
     public static ConsistentWriteRequest Put(RpbPutReq request, Key key, Value value, PutOptions options) =>
         request.IfNoneMatch || request.Vclock.IsEmpty
             ? new(key, value, WriteCondition.Absent, options)
@@ -18,7 +18,7 @@ internal static class ConsistentWrites
             Context = request.Vclock.Memory,
         };
 
-    /// <summary>Maps the failure of a write to an error response. <paramref name="put"/> is null for a delete.</summary>
+    /// <summary>Maps a failed write to an error response. <paramref name="put"/> is null for a delete.</summary>
     /// <remarks>The protocol has no field for an unknown outcome, so that is always "timeout".</remarks>
     public static Reply Failure(Outcome outcome, RpbPutReq? put = null) => outcome switch
     {

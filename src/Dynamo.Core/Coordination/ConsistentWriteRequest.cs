@@ -34,7 +34,7 @@ public enum WriteCondition
     Unchanged = 3,
 }
 
-/// <summary>An administrator's request to reopen the partitions of a consistent type that lost their majority.</summary>
+/// <summary>A request to reopen the partitions of a consistent type that lost their majority.</summary>
 /// <remarks>
 /// It is never serialized. The outcome is <see cref="Stored"/> once every partition of the type serves requests.
 /// </remarks>

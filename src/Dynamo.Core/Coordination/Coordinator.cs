@@ -345,7 +345,8 @@ public sealed class Coordinator : INodeMachine
             ?? Expiry.Reject(request, View.Rings) ?? DataTypes.Reject(request, View, _settings)) is { } rejection)
             return rejection;
         if (request is MergeRequest merge) return MergeRequest.Reject(merge, View, _settings);
-        if (((request as PutRequest)?.Value ?? (request as ConsistentWriteRequest)?.Value) is not { } value) return null;
+        var value = (request as PutRequest)?.Value ?? (request as ConsistentWriteRequest)?.Value;
+        if (value is null) return null;
         if (value.Body.Length > _settings.MaxValueBytes)
             return new TooLarge($"The value has {value.Body.Length} bytes; at most {_settings.MaxValueBytes} are allowed.");
         return value.Validate() is { } error ? new BadRequest(error.Message) : null;

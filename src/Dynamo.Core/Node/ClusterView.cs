@@ -123,7 +123,7 @@ public sealed class ClusterView
         (_primary ?? this).Rings?.Settled.ConsistentTypes ?? ConsistentType.None;
 
     /// <summary>The id under which this node votes on consistent keys, or 0 if it must not vote.</summary>
-    /// <remarks>It is 0 until the id is durable (<see cref="VoterIdentity"/>), and if the store does not sync.</remarks>
+    /// <remarks>It is 0 until the id is durable (<see cref="VoterIdentity"/>), or if storage does not sync.</remarks>
     internal ulong VoterId { get => _primary?.VoterId ?? field; init; }
 
     /// <summary>Returns the consistent type of a bucket, or null for an ordinary bucket.</summary>

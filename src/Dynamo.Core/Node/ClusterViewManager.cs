@@ -32,7 +32,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private RingState? _rings;
     private int _revision = -1;
     private RemoteCluster? _remoteCluster;
-    private (PropertyTable Gossiped, ImmutableSortedDictionary<string, ConsistentType> Types, PropertyTable Both) _table;
+    private (PropertyTable Gossiped, ImmutableSortedDictionary<string, ConsistentType> Types, PropertyTable All) _table;
 
     /// <summary>Creates the state machine from the node's stored metadata.</summary>
     /// <exception cref="StoreFailedException">The metadata cannot be read.</exception>
@@ -224,7 +224,7 @@ internal sealed class ClusterViewManager : INodeMachine
         var (gossiped, types) = (_gossip.Buckets, Membership.State.Settled.ConsistentTypes);
         if (!ReferenceEquals(_table.Gossiped, gossiped) || !ReferenceEquals(_table.Types, types))
             _table = (gossiped, types, ConsistentType.Overlay(gossiped, types));
-        return _table.Both;
+        return _table.All;
     }
 
     private static void Reject(RequestId request, DynamoError error, Effects effects) =>

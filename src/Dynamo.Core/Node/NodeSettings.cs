@@ -132,7 +132,7 @@ public sealed record NodeSettings
     public int FormatLevel { get; init; } = Core.FormatLevel.Newest;
 
     /// <summary>The setting because of which the node's store does not sync to disk, or null if it does.</summary>
-    /// <remarks>Such a node cannot vote on consistent keys. Embedded clusters and the simulator leave it null.</remarks>
+    /// <remarks>Such a node cannot vote on consistent keys. It is null in embedded and simulated clusters.</remarks>
     internal string? UnsyncedSetting { get; init; }
 
     /// <summary>Keys in one page of a listing, 1..100,000; 1,000 by default.</summary>

@@ -107,7 +107,8 @@ internal static class PropertiesEndpoint
                 { Value.ValueKind: JsonValueKind.Object } props) return DynamoError.Invalid(Usage);
             foreach (var property in props.Value.EnumerateObject())
                 if (Apply(property, ref changed) is { } error) return error;
-            var setsReplicate = props.Value.EnumerateObject().Any(static p => PropertyNames.Find(p.Name) == "replicate");
+            var setsReplicate = props.Value.EnumerateObject()
+                .Any(static p => PropertyNames.Find(p.Name) == "replicate");
             return changed is { Consistent: true, Replicate: true } && setsReplicate
                 ? DynamoError.Invalid("A consistent bucket type is never replicated, so replicate cannot be true.")
                 : null;

@@ -26,7 +26,10 @@ internal static class ConsistentWrites
             ?? (overwrite is null ? DynamoError.Invalid($"{OverwriteHeader} must be true or false.") : null);
         if (error is not null) return new BadRequest(error.Message);
 
-        var write = new ConsistentWriteRequest(ctx.Key, value, WriteCondition.Unchanged, query.Put) { Context = context };
+        var write = new ConsistentWriteRequest(ctx.Key, value, WriteCondition.Unchanged, query.Put)
+        {
+            Context = context,
+        };
         var conditions = new Preconditions(headers);
         var expected = headers.ContainsKey(WriteEndpoints.IfNotModified) ? unmodified : default(ReadOnlyMemory<byte>?);
         var condition = expected is not null ? null
