@@ -118,6 +118,20 @@ public class ConsistentTypeTests
     }
 
     [Fact]
+    public void A_leaving_node_departs_only_when_it_holds_no_group()
+    {
+        Create(Consistent);
+        var type = View(Third).ConsistentTypes["accounts"];
+        Assert.True(_cluster.RunUntil(() => type.HasGroupsIn(_cluster.Store(Third), 8), Limit));
+        Assert.Equal("", _cluster.Change(First, false, new MembershipChange.Leave(Third, Origin)));
+        Assert.True(_cluster.RunUntil(() => _cluster.Machine(First).Membership.HasDeparted(Third), Limit));
+        Assert.False(type.HasGroupsIn(_cluster.Store(Third), 8));
+
+        _cluster.Kill(Third);
+        Assert.IsType<NotFound>(_cluster.Get(First, Ann));
+    }
+
+    [Fact]
     public void A_voter_id_survives_a_restart_but_not_a_wipe_or_a_restore()
     {
         Assert.Null(_cluster.Store(Second).Cell(VoterIdentity.MetadataName));
@@ -145,8 +159,8 @@ public class ConsistentTypeTests
         foreach (var name in (string[])[Accounts, Ann.Bucket])
         {
             Assert.Equal(ErrorCode.ConsistencyConflict, CodeOf(_cluster.SetProperties(Second, name, new())));
-            Assert.Equal(
-                ErrorCode.ConsistencyConflict, CodeOf(_cluster.SetProperties(Second, name, Consistent with { NVal = 1 })));
+            var fewer = Consistent with { NVal = 1 };
+            Assert.Equal(ErrorCode.ConsistencyConflict, CodeOf(_cluster.SetProperties(Second, name, fewer)));
         }
 
         var changed = Consistent with { Ttl = TimeSpan.FromMinutes(1), Watch = true };
