@@ -7,6 +7,9 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
 
     /// <summary>Whether a node other than the expected one responded.</summary>
     public bool IsWrongNode { get; init; }
+
+    /// <summary>Whether a request got no response, although the node may have received it.</summary>
+    public bool MayHaveBeenReceived { get; init; }
 }
 
 /// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>
@@ -26,4 +29,10 @@ internal static class ExitCode
 
     /// <summary>The request failed temporarily: too few replicas, a timeout, or overload.</summary>
     public const int Unavailable = 4;
+
+    /// <summary>The condition of a write to a consistent bucket did not hold, so nothing was written.</summary>
+    public const int ConditionFailed = 5;
+
+    /// <summary>A write to a consistent bucket may or may not take effect.</summary>
+    public const int OutcomeUnknown = 6;
 }

@@ -31,6 +31,8 @@ internal static class CommandLine
           2  invalid command line
           3  no node responded at the address
           4  temporarily unavailable: too few replicas, a timeout, or overload
+          5  the condition of a write to a consistent bucket failed
+          6  the outcome of a write to a consistent bucket is unknown
         """;
 
     /// <summary>Runs one command line.</summary>

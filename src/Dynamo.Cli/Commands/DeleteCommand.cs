@@ -11,6 +11,9 @@ internal static class DeleteCommand
         With the context from a get, it deletes exactly the values that the get returned, and concurrent writes survive.
         Without a context, it deletes the values that the node reads first. Exit code 1 means that the key was not found.
 
+        In a consistent bucket, a delete with a context succeeds only if the key is unchanged. Exit code 5 means that it
+        has changed, and 6 that the outcome is unknown. The delete is never sent twice.
+
         --all lists the bucket and deletes each key. Keys written meanwhile may survive. If it is interrupted, run it again.
 
         Examples:
@@ -38,27 +41,31 @@ internal static class DeleteCommand
             else if (result.GetValue(all) && (isOne || result.GetResult(context) is not null || result.GetResult(contextFile) is not null))
                 result.AddError("--all cannot be combined with a KEY or a context.");
         });
+        var conditions = new WriteConditions(command, canCreate: false, context, contextFile);
         var options = RequestOptions.ForDelete(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
-            if (parse.GetValue(all)) return await Empty(session, parse, node, parse.GetValue(bucket)!, options.Query(parse), cancel);
             var (b, k) = (parse.GetValue(bucket)!, parse.GetValue(key)!);
             var given = KeyArguments.ReadContext(parse, context, contextFile);
-            var deleted = await node.Delete(b, k, options.Query(parse), given, cancel);
+            var mode = await conditions.ModeFor(parse, node, b, given, cancel);
+            if (parse.GetValue(all)) return await Empty(session, parse, node, b, options.Query(parse), mode, cancel);
+            var deleted = await node.Delete(b, k, options.Query(parse), given, cancel, mode);
             if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = b, Key = k, Deleted = deleted });
             return deleted ? ExitCode.Success : throw new CommandFailure(ExitCode.Failure, $"{b}/{k} is not found.");
         });
         return command;
     }
 
-    private static async Task<int> Empty(Session session, ParseResult parse, NodeClient node, string bucket, string query, CancellationToken cancel)
+    private static async Task<int> Empty(
+        Session session, ParseResult parse, NodeClient node, string bucket, string query, WriteMode mode,
+        CancellationToken cancel)
     {
         var deleted = 0L;
         var pages = node.Stream($"{node.BucketPath(bucket)}/keys?keys=stream", cancel);
         await foreach (var page in pages)
             await Parallel.ForEachAsync(page.Keys ?? [], new ParallelOptions { MaxDegreeOfParallelism = DeleteConcurrency, CancellationToken = cancel }, async (key, stop) =>
             {
-                if (await node.Delete(bucket, key, query, null, stop)) Interlocked.Increment(ref deleted);
+                if (await node.Delete(bucket, key, query, null, stop, mode)) Interlocked.Increment(ref deleted);
             });
         if (session.WantsJson(parse)) session.Terminal.Json(new { Bucket = bucket, Deleted = deleted });
         else session.Terminal.Text.WriteLine($"{deleted} keys of {bucket} are deleted.");

@@ -13,6 +13,9 @@ internal static class PutCommand
         With the context from a get, the put replaces exactly the values that the get returned. Without a context, an
         existing value is kept as a sibling until a client resolves the conflict.
 
+        In a consistent bucket, a put overwrites the value, or with a context compares and sets. Exit code 5 means that
+        the condition failed, and 6 that the outcome is unknown. The write is never sent twice.
+
         Examples:
           dynamo put carts alice "milk, bread"
           dynamo put photos cat --file cat.jpg --content-type image/jpeg --meta owner=alice
@@ -20,6 +23,7 @@ internal static class PutCommand
           dynamo put sessions 4711 "signed in" --ttl 20m
           dynamo put orders 17 "2 chairs" --index customer_bin=c1 --index total_int=198 && dynamo find orders customer_bin c1
           dynamo get carts alice --context-file ctx && dynamo put carts alice "eggs" --context-file ctx
+          dynamo put --type accounts names alice 17 --if-absent
         """;
 
     public static Command Create(Session session)
@@ -77,6 +81,7 @@ internal static class PutCommand
             if (Array.Find(terms, static pair => pair.IndexOf('=') < 1) is { } malformed) result.AddError($"--index '{malformed}' is not FIELD=TERM.");
             else if (Indexes.Write(terms.Select(Pair), out _) is { } indexError) result.AddError($"--index: {indexError.Message}");
         });
+        var conditions = new WriteConditions(command, canCreate: true, context, contextFile);
         var options = RequestOptions.ForPut(command);
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -89,7 +94,8 @@ internal static class PutCommand
             };
             string[] extra = parse.GetValue(returnBody) ? ["returnbody=true"] : [];
             var given = KeyArguments.ReadContext(parse, context, contextFile);
-            var response = await node.Put(b, k, options.Query(parse, extra), given, stored, cancel, parse.GetValue(ttl));
+            var mode = await conditions.ModeFor(parse, node, b, given, cancel);
+            var response = await node.Put(b, k, options.Query(parse, extra), given, stored, cancel, parse.GetValue(ttl), mode);
             if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, response));
             else if (response.Values.Count > 0) ValueOutput.Show(session.Terminal, response);
             return ExitCode.Success;

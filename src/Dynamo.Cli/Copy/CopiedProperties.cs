@@ -6,7 +6,7 @@ namespace Dynamo.Cli.Copy;
 /// <summary>Selects and compares the properties of buckets and bucket types.</summary>
 internal static class CopiedProperties
 {
-    // Riak's own properties with their defaults. Those with null have no meaning outside Riak.
+    // Riak's own properties with their defaults. Those with null are never reported as unsupported.
     private static readonly Dictionary<string, string?> RiakOnlyDefaults = new()
     {
         ["name"] = null,
@@ -26,7 +26,7 @@ internal static class CopiedProperties
         ["node_confirms"] = "0",
         ["sync_on_write"] = "\"backend\"",
         ["write_once"] = "false",
-        ["consistent"] = "false",
+        ["consistent"] = null,
         ["search"] = "false",
         ["search_index"] = "\"_dont_index_\"",
     };
@@ -37,17 +37,27 @@ internal static class CopiedProperties
         var known = new JsonObject();
         foreach (var (name, value) in source)
             if (PropertyNames.All.Contains(name)) known[name] = value?.DeepClone();
+        if (IsConsistent(source)) known["consistent"] = true;
         return known;
     }
+
+    /// <summary>Returns whether properties are those of a consistent bucket type.</summary>
+    public static bool IsConsistent(JsonObject properties) => properties["consistent"]?.ToString() == "true";
+
+    /// <summary>Returns whether readers see only the latest of concurrent writes.</summary>
+    public static bool IsLastWriteWins(JsonObject properties) =>
+        properties["last_write_wins"]?.ToString() == "true" || properties["allow_mult"]?.ToString() == "false";
 
     /// <summary>Returns the source's values of the properties that the target has set differently.</summary>
     public static JsonObject Differing(JsonObject source, JsonObject target)
     {
         var differing = Of(source);
         foreach (var name in differing.Select(static property => property.Key).ToList())
-            if (name == "datatype" || JsonNode.DeepEquals(differing[name], ValueOf(target, name)))
-                differing.Remove(name);
+            if (IsFixed(name) || JsonNode.DeepEquals(differing[name], ValueOf(target, name))) differing.Remove(name);
         return differing;
+
+        bool IsFixed(string name) =>
+            name is "datatype" or "consistent" || (IsConsistent(target) && name is "n_val" or "replicate");
     }
 
     /// <summary>Returns a property's value, including the defaults that nodes omit.</summary>

@@ -9,7 +9,7 @@ namespace Dynamo.Cli.Copy;
 /// <summary>The cluster that a copy writes to.</summary>
 internal sealed class CopyTarget : IDisposable
 {
-    private const string MergePath = "/admin/versions/merge";
+    private const string MergePath = "/admin/versions/merge", ReplacePath = "/admin/versions/replace";
 
     private readonly NodeClient _node;
     private readonly TransientRetry _retry;
@@ -44,6 +44,10 @@ internal sealed class CopyTarget : IDisposable
     /// <summary>Returns whether a bucket type exists and is active.</summary>
     public bool IsActive(string type) =>
         type == TypedBucket.Default || _types.GetValueOrDefault(type)?.IsActive == true;
+
+    /// <summary>Returns whether a bucket type is consistent, so that it takes only conditional writes.</summary>
+    public bool IsConsistent(string type) =>
+        _types.GetValueOrDefault(type) is { } known && CopiedProperties.IsConsistent(known.Properties);
 
     /// <summary>Creates a bucket type, or replaces an inactive one, and activates it if the source has.</summary>
     public async Task Create(CopyType type, CancellationToken cancel)
@@ -86,6 +90,33 @@ internal sealed class CopyTarget : IDisposable
             left = retryable.ConvertAll(static error => error.Index);
             return left.Count == 0 ? rejected : throw new CommandFailure(ExitCode.Unavailable, retryable[^1].Message);
         }, cancel);
+    }
+
+    /// <summary>Writes a value or tombstone to a consistent key. Returns the error, or null on success.</summary>
+    /// <remarks><c>version</c> is the version that the key must have, or 0 if it must be absent.</remarks>
+    /// <exception cref="CommandFailure">The cluster is unreachable, or cannot accept writes now.</exception>
+    public async Task<string?> Replace(Key key, Sibling value, ulong version, CancellationToken cancel)
+    {
+        var record = CopiedVersions.Of(VersionVector.Of([DotRange.Of(value.Dot)]), [value]);
+        var body = VersionsWireFormat.EncodeMergeRequest([(key, record)]);
+        try
+        {
+            // Only failures that are known not to take effect count as transient.
+            return await _retry.Try<string?>(async token =>
+            {
+                await _node.PostConsistent($"{ReplacePath}?version={version}", VersionsWireFormat.ContentType, body, token);
+                return null;
+            }, cancel);
+        }
+        catch (CommandFailure failure) when (failure.ExitCode is not (ExitCode.Unreachable or ExitCode.Unavailable))
+        {
+            return failure.ExitCode switch
+            {
+                ExitCode.ConditionFailed => "It changed in the target during the copy, and was not overwritten.",
+                ExitCode.OutcomeUnknown => "The outcome of its write is unknown. Run the copy again.",
+                _ => failure.Message,
+            };
+        }
     }
 
     public void Dispose() => _node.Dispose();

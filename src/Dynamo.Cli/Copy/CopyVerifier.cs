@@ -60,6 +60,7 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
             expected = CopiedProperties.WithDefault(CopiedProperties.WithDefault(expected, "ttl"), "replicate");
         var names = CopiedProperties.Differing(expected, actual).Select(static property => property.Key).ToList();
         if (!JsonNode.DeepEquals(expected["datatype"], actual["datatype"])) names.Add("datatype");
+        if (CopiedProperties.IsConsistent(expected) && !CopiedProperties.IsConsistent(actual)) names.Add("consistent");
         if (names.Count == 0) return;
         var details = names.Select(name =>
             $"{name} is {expected[name] ?? "unset"} in the source, "
@@ -93,7 +94,8 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
             report.Fail(bucket.ToString(), $"properties cannot be read: {failure.Message}");
         }
 
-        var compared = new ComparedBucket(bucket, IsLastWriteWins(expected), IsLastWriteWins(actual));
+        var compared = new ComparedBucket(
+            bucket, CopiedProperties.IsLastWriteWins(expected), CopiedProperties.IsLastWriteWins(actual));
         var keys = 0L;
         await SourceLister.ForEachBatch(inSource, (names, token) => Compare(names, true, token), cancel);
         await SourceLister.ForEachBatch(
@@ -125,13 +127,13 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         foreach (var (key, stored) in actual)
         {
             var found = expected.GetValueOrDefault(key, ReadResponse.Absent);
+            var inSource = RecordComparison.Visible(found.Record, compared.SourceIsLastWriteWins, now);
+            var inTarget = RecordComparison.Visible(stored.Record, compared.TargetIsLastWriteWins, now);
+            if (target.IsConsistent(bucket.Type)) inTarget = RecordComparison.AlignExpiry(inSource, inTarget);
             var difference = found.IsError ? $"cannot be read in the source. {found.Error}"
                 : stored.IsError ? $"cannot be read in the target. {stored.Error}"
                 : found.Status == ReadStatus.Missing && isListed ? "listed in the source, but not found there."
-                : RecordComparison.Difference(
-                    key,
-                    RecordComparison.Visible(found.Record, compared.SourceIsLastWriteWins, now),
-                    RecordComparison.Visible(stored.Record, compared.TargetIsLastWriteWins, now));
+                : RecordComparison.Difference(key, inSource, inTarget);
             if (difference is not null) report.Fail(bucket.FormatKey(key.UserName.ToArray()), difference);
         }
     }
@@ -139,9 +141,6 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
     private static async Task<Dictionary<Key, ReadResponse>> Read(
         ICopySource from, List<Key> keys, CancellationToken cancel) =>
         keys.Zip(await from.ReadWithRetries(keys.ConvertAll(ReadRequest.Of), stamp: 1, cancel)).ToDictionary();
-
-    private static bool IsLastWriteWins(JsonObject properties) =>
-        properties["last_write_wins"]?.ToString() == "true" || properties["allow_mult"]?.ToString() == "false";
 
     private sealed record ComparedBucket(CopyBucket Bucket, bool SourceIsLastWriteWins, bool TargetIsLastWriteWins);
 }

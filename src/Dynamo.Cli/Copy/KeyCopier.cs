@@ -25,6 +25,9 @@ internal sealed class KeyCopier(
     /// <summary>The tag in the checkpoint of versions that a delete in the target hid when they arrived.</summary>
     public const string Hidden = "hidden";
 
+    /// <summary>The error for a key that the source lists and cannot find.</summary>
+    public const string ListedButMissing = "Riak lists it, but no replica returns it. Repair or delete it in Riak.";
+
     private const long MaxRequestBytes = 4 << 20;
 
     private readonly KeyRateLimit _rate = new(options.Rate);
@@ -47,7 +50,7 @@ internal sealed class KeyCopier(
         }
 
         if (options.IsDryRun) return;
-        await Copy([.. batch.SelectMany(static name => name.Parts)], isListed: true, cancel);
+        await Copy(bucket, [.. batch.SelectMany(static name => name.Parts)], isListed: true, cancel);
         foreach (var (name, parts) in batch)
         {
             var worst = parts.MaxBy(static part => part.Result)!;
@@ -68,7 +71,7 @@ internal sealed class KeyCopier(
     public async Task CopyUnlisted(CopyBucket bucket, IEnumerable<Key> keys, CopyTally tally, CancellationToken cancel)
     {
         var items = keys.Select(static key => new Item(key)).ToList();
-        await Copy(items, isListed: false, cancel);
+        await Copy(bucket, items, isListed: false, cancel);
         foreach (var item in items.Where(static item => item.Result >= KeyResult.Deleted))
         {
             tally.Count(item.Result);
@@ -76,7 +79,20 @@ internal sealed class KeyCopier(
         }
     }
 
-    private async Task Copy(List<Item> items, bool isListed, CancellationToken cancel)
+    private async Task Copy(CopyBucket bucket, List<Item> items, bool isListed, CancellationToken cancel)
+    {
+        if (!target.IsConsistent(bucket.Type))
+        {
+            await CopyByMerging(items, isListed, cancel);
+            return;
+        }
+
+        var outcomes = await new ConsistentKeyCopier(source, target, checkpoint, options, _rate, run)
+            .Copy(bucket, items.ConvertAll(static item => item.Key), isListed, cancel);
+        foreach (var (item, outcome) in items.Zip(outcomes)) (item.Source, item.Result, item.Error) = outcome;
+    }
+
+    private async Task CopyByMerging(List<Item> items, bool isListed, CancellationToken cancel)
     {
         foreach (var (item, note) in items.Zip(checkpoint.Find(items.ConvertAll(static item => item.Key))))
             (item.Tag, item.Before) = note;
@@ -103,8 +119,7 @@ internal sealed class KeyCopier(
     {
         if (item.Source.IsError) item.Fail(item.Source.Error);
         else if (item.Target.IsError) item.Fail($"It cannot be read in the target: {item.Target.Error}");
-        else if (item.Source.Status == ReadStatus.Missing && isListed)
-            item.Fail("Riak lists it, but no replica returns it. Repair or delete it in Riak.");
+        else if (item.Source.Status == ReadStatus.Missing && isListed) item.Fail(ListedButMissing);
         else if (item.Source.Status == ReadStatus.Unchanged) item.Result = KeyResult.Unchanged;
         else if (item.Source.Status == ReadStatus.Found) PlanWrite(item);
         else if (options.Deletes) item.Change = CopiedVersions.ChangesSince(item.Before, Record.Empty, TombstoneDot);
@@ -236,7 +251,7 @@ internal sealed class KeyCopier(
 
         public KeyResult Result { get; set; } = KeyResult.Vanished;
 
-        public string? Error { get; private set; }
+        public string? Error { get; set; }
 
         public void Fail(string error) => (Result, Error) = (KeyResult.Failed, error);
 

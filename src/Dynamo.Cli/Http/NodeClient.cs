@@ -24,6 +24,9 @@ internal sealed class NodeClient : IDisposable
     public const string ClusterPath = "/admin/cluster";
 
     private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(5);
+
+    // A timer can fire slightly before a stopwatch reaches its duration.
+    private static readonly TimeSpan TimerTolerance = TimeSpan.FromMilliseconds(50);
     private readonly TimeSpan _connectTimeout;
     private readonly string _root;
     private readonly HttpClient _http;
@@ -88,10 +91,14 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>Stores a value. The result has values only if the query sets <c>returnbody</c>.</summary>
     public async Task<KeyResponse> Put(
-        string bucket, string key, string query, string? context, StoredValue value, CancellationToken cancel, string? ttl = null)
+        string bucket, string key, string query, string? context, StoredValue value, CancellationToken cancel,
+        string? ttl = null, WriteMode mode = WriteMode.Ordinary)
     {
         using var request = Request(HttpMethod.Put, KeyPath(bucket, key) + query, context);
         if (ttl is not null) request.Headers.Add(TtlText.Header, ttl);
+        if (mode == WriteMode.IfAbsent) request.Headers.IfNoneMatch.Add(EntityTagHeaderValue.Any);
+        // Without this header, a put to a consistent bucket only creates. Other buckets ignore it.
+        else if (context is null) request.Headers.Add(ConsistentWrites.OverwriteHeader, "true");
         request.Content = new ByteArrayContent(value.Bytes);
         AddHeader(request.Content.Headers, "Content-Type", value.ContentType, "The content type");
         foreach (var (name, text) in value.Metadata)
@@ -99,17 +106,19 @@ internal sealed class NodeClient : IDisposable
                 throw new CommandFailure(ExitCode.Usage, $"'{name}' is not a valid metadata name.");
         _ = Indexes.Write(value.Index.SelectMany(static field => field.Value.Select(term => (field.Key, term))), out var index);
         foreach (var (name, text) in index) AddHeader(request.Headers, name, text, "An index field");
-        using var response = await Send(request, cancel);
+        using var response = await Write(request, mode, cancel);
         var stored = await response.ReadKey(cancel);
         return ttl is null || response.Headers.Contains(TtlText.Header) ? stored : throw new CommandFailure(
             ExitCode.Failure, "The value was stored, but the node's version does not support --ttl, so it will not expire.");
     }
 
     /// <summary>Deletes a key; false when there was nothing to delete.</summary>
-    public async Task<bool> Delete(string bucket, string key, string query, string? context, CancellationToken cancel)
+    public async Task<bool> Delete(
+        string bucket, string key, string query, string? context, CancellationToken cancel,
+        WriteMode mode = WriteMode.Ordinary)
     {
         using var request = Request(HttpMethod.Delete, KeyPath(bucket, key) + query, context);
-        using var response = await Send(request, cancel);
+        using var response = await Write(request, mode, cancel);
         if (response.StatusCode == HttpStatusCode.NotFound) return false;
         await response.EnsureSuccess(cancel);
         return true;
@@ -206,6 +215,15 @@ internal sealed class NodeClient : IDisposable
         return response;
     }
 
+    /// <summary>Posts a binary body that writes to a consistent bucket, and checks that it succeeded.</summary>
+    public async Task PostConsistent(string path, string contentType, byte[] body, CancellationToken cancel)
+    {
+        using var request = Request(HttpMethod.Post, path);
+        request.Content = new ByteArrayContent(body) { Headers = { ContentType = new(contentType) } };
+        using var response = await Write(request, WriteMode.Consistent, cancel);
+        await response.EnsureSuccess(cancel);
+    }
+
     /// <summary>Sends a request, conditional on an ETag unless that is "". The status is not checked.</summary>
     public async Task<HttpResponseMessage> SendUnchecked(HttpMethod method, string path, string tag, CancellationToken cancel)
     {
@@ -285,6 +303,14 @@ internal sealed class NodeClient : IDisposable
         ? to.TryAddWithoutValidation(name, text.Trim())
         : throw new CommandFailure(ExitCode.Usage, $"{subject} contains a line break or control character, which HTTP headers cannot carry. Nothing was sent.");
 
+    private Task<HttpResponseMessage> Write(HttpRequestMessage request, WriteMode mode, CancellationToken cancel)
+    {
+        if (mode == WriteMode.Ordinary) return Send(request, cancel);
+        // If the connection closes before the response, HttpClient resends a request that has no content.
+        request.Content ??= new ByteArrayContent([]);
+        return ConsistentOutcome.Of(() => Send(request, cancel), cancel);
+    }
+
     private async Task<HttpResponseMessage> Send(HttpMethod method, string path, CancellationToken cancel)
     {
         using var request = Request(method, path);
@@ -312,16 +338,23 @@ internal sealed class NodeClient : IDisposable
             var advice = Url.Scheme == Uri.UriSchemeHttp && !IsConnectFailure(e)
                 ? $"If the node uses TLS, use https{_root[Url.Scheme.Length..]}."
                 : Advice;
-            throw new CommandFailure(ExitCode.Unreachable, $"No node responded at {_root} ({reason}). {advice}");
+            throw new CommandFailure(ExitCode.Unreachable, $"No node responded at {_root} ({reason}). {advice}")
+            {
+                MayHaveBeenReceived = !IsConnectFailure(e),
+            };
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
             // Both timeouts throw the same exception, so only the elapsed time distinguishes them.
+            var isConnectTimeout = Stopwatch.GetElapsedTime(started) < _http.Timeout - TimerTolerance;
             throw new CommandFailure(
                 ExitCode.Unreachable,
-                Stopwatch.GetElapsedTime(started) < _http.Timeout
+                isConnectTimeout
                     ? $"Could not connect to {_root} within {_connectTimeout.TotalSeconds:0.#} seconds: the node is overloaded, or the network is dropping packets."
-                    : $"The node at {_root} did not respond within {_http.Timeout.TotalSeconds:0.#} seconds.");
+                    : $"The node at {_root} did not respond within {_http.Timeout.TotalSeconds:0.#} seconds.")
+            {
+                MayHaveBeenReceived = !isConnectTimeout,
+            };
         }
     }
 

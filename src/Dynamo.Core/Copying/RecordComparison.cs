@@ -45,6 +45,14 @@ internal static class RecordComparison
         return null;
     }
 
+    /// <summary>Returns a consistent key's value with the source's expiry time, if the two are within a minute.</summary>
+    /// <remarks>A consistent write takes a TTL, so the copy's expiry time is later by the duration of the write.</remarks>
+    public static ImmutableArray<Sibling> AlignExpiry(ImmutableArray<Sibling> source, ImmutableArray<Sibling> target) =>
+        source is [{ ExpiresAt: not 0 and var expected }] && target is [{ ExpiresAt: not 0 } copy]
+        && Math.Abs(copy.ExpiresAt - expected) <= TimeSpan.MicrosecondsPerMinute
+            ? [copy with { ExpiresAt = expected }]
+            : target;
+
     private static bool Match(
         ImmutableArray<Sibling> source, ImmutableArray<Sibling> target,
         (string Difference, Func<Sibling, Sibling, bool> Equal)[] aspects)

@@ -78,6 +78,8 @@ internal static class VersionsEndpoint
 
     private static async Task<KeyReadResult> ReadKeyRecord(INodePort node, Key key, bool withTombstones)
     {
+        // A copy asks for both parts of every name, and a consistent bucket rejects reads of data types.
+        if (key.IsData && node.Properties(DataBucket.WithoutMarker(key.Bucket)).Consistent) return new KeyReadResult(Record.Empty);
         var outcome = await node.Execute(new GetRequest(key, FromAll)).ConfigureAwait(false);
         if (outcome is Unavailable or TimedOut)
             outcome = await node.Execute(new GetRequest(key, Degraded)).ConfigureAwait(false);
@@ -93,7 +95,7 @@ internal static class VersionsEndpoint
     }
 
     // Prevents CSRF: a browser cannot send this content type cross-origin without a preflight.
-    private static async Task<byte[]?> ReadBody(HttpRequestContext ctx)
+    public static async Task<byte[]?> ReadBody(HttpRequestContext ctx)
     {
         if (ctx.Request.ContentType != VersionsWireFormat.ContentType)
         {

@@ -10,7 +10,7 @@ internal static class PropertyNames
         "ttl", "datatype", "replicate", "watch",
     ];
 
-    // It is not in All, because 'dynamo copy' merges records, which a consistent type in the target would reject.
+    // It is not in All, because it can be set only when a bucket type is created.
     private const string Consistent = "consistent";
 
     // Riak properties that clients send back and that must not be reported as typos.

@@ -72,6 +72,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _image = new(Administer, 0, 0, ImageEndpoint.Read);
     private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { AccessesKeys = true };
     private readonly Route _mergeVersions = new(Administer, 0, 0, VersionsEndpoint.Merge) { AccessesKeys = true };
+    private readonly Route _replaceVersion = new(Administer, 0, 0, VersionReplacement.Run) { AccessesKeys = true };
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _typeChange = new(Administer, 0, 0, TypeEndpoints.Change);
@@ -130,6 +131,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "settings"] => _settings,
         ["admin", "versions", "read"] => _readVersions,
         ["admin", "versions", "merge"] => _mergeVersions,
+        ["admin", "versions", "replace"] => _replaceVersion,
         ["admin", "types"] => _types,
         ["admin", "types", "create" or "update" or "activate" or "accept-loss"] => _typeChange,
         ["health", "live"] => _live,
