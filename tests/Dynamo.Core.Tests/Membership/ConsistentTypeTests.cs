@@ -121,14 +121,16 @@ public class ConsistentTypeTests
     public void A_leaving_node_departs_only_when_it_holds_no_group()
     {
         Create(Consistent);
-        var type = View(Third).ConsistentTypes["accounts"];
-        Assert.True(_cluster.RunUntil(() => type.HasGroupsIn(_cluster.Store(Third), 8), Limit));
+        Assert.True(_cluster.RunUntil(HoldsGroup, Limit));
         Assert.Equal("", _cluster.Change(First, false, new MembershipChange.Leave(Third, Origin)));
         Assert.True(_cluster.RunUntil(() => _cluster.Machine(First).Membership.HasDeparted(Third), Limit));
-        Assert.False(type.HasGroupsIn(_cluster.Store(Third), 8));
+        Assert.False(HoldsGroup());
 
         _cluster.Kill(Third);
         Assert.IsType<NotFound>(_cluster.Get(First, Ann));
+
+        bool HoldsGroup() =>
+            Enumerable.Range(0, 8).Any(p => _cluster.Store(Third).Cell($"group/{p}/accounts") is { Length: > 0 });
     }
 
     [Fact]
