@@ -38,6 +38,36 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void A_voter_that_copies_a_row_of_the_current_epoch_also_promises_the_next_ballot()
+    {
+        var c = new ConsistentCluster();
+        var (wiped, partition) = (c.Owners[2], c.Cluster.Ring.PartitionOf(Alice));
+        c.Cluster.Wire = (_, to, message) => to != wiped || message is not RowsReply;
+        c.Restart(wiped, wipe: true);
+        c.RunUntil(() => c.ReportAt(wiped, partition)?.Role == GroupRole.Syncing);
+        c.Put(c.Owners[0], "a");
+
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.RunUntil(() => c.RowAt(wiped).Exists);
+
+        Assert.Equal(c.RowAt(c.Owners[0]), c.RowAt(wiped));
+    }
+
+    [Fact]
+    public void A_voter_that_missed_a_restart_does_not_bring_back_the_former_voter_id()
+    {
+        var c = new ConsistentCluster();
+        var (unaware, wiped) = (c.Owners[1], c.Owners[2]);
+        c.Cluster.Wire = (from, to, message) => from != wiped || to != unaware || message is not VoterProbe;
+        c.Restart(wiped, wipe: true);
+        c.Run(20);
+
+        c.Settle();
+
+        Assert.Equal(2, c.ReportAt(unaware, c.Cluster.Ring.PartitionOf(Alice))!.Configuration.Epoch);
+    }
+
+    [Fact]
     public void A_wiped_node_does_not_form_a_majority_with_a_stale_one()
     {
         var c = WithStaleThirdOwner();

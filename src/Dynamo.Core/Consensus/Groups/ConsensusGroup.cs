@@ -11,13 +11,14 @@ namespace Dynamo.Core;
 internal sealed class ConsensusGroup
 {
     private readonly ConsensusNode _node;
+    private readonly VoterDirectory _voters;
     private readonly string _metadataName;
     private ConsensusTask? _transfer;
 
     public ConsensusGroup(
         ConsensusNode node, VoterDirectory voters, ConsistentType type, PartitionId partition, GroupState state)
     {
-        (_node, _metadataName) = (node, type.GroupCell(partition));
+        (_node, _voters, _metadataName) = (node, voters, type.GroupCell(partition));
         (Type, Id, State) = (type, new GroupId(type.Name, partition), state);
         Rows = new GroupRows(node, this);
         Acceptor = new Acceptor(node, this);
@@ -100,7 +101,9 @@ internal sealed class ConsensusGroup
     /// <summary>Adopts a chosen configuration if it is later than the current one.</summary>
     public void Learn(GroupConfiguration configuration)
     {
-        if (configuration.Epoch > Configuration.Epoch) ChangeRole(State.Adopt(configuration, _node.Voter));
+        if (configuration.Epoch <= Configuration.Epoch) return;
+        foreach (var voter in configuration.Voters) _voters.Verify(voter);
+        ChangeRole(State.Adopt(configuration, _node.Voter));
     }
 
     public void OnDamage() => ChangeRole(State.AfterDamage());

@@ -101,9 +101,11 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             }
 
             // This voter has promised nothing in the epoch, so copying one of its ballots amounts to accepting it.
+            // That includes the promise of the next ballot, on which the proposer relies if the accept arrives later.
             _newer = _newer[Math.Min(reply.Rows.Length, _newer.Length)..];
             foreach (var entry in newer) Node.ReportToWatchers(entry.Key);
-            Node.Write([.. newer.Select(e => Group.Rows.Put(e.Key, new(e.Accepted, e.Accepted, e.Record)))], Advance);
+            var changes = newer.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
+            Node.Write([.. changes], Advance);
         }
 
         private void Advance()

@@ -35,6 +35,13 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
         Query(from, session);
     }
 
+    /// <summary>Queries a peer again if a new configuration has another id for it, since either may be outdated.</summary>
+    public void Verify(Voter voter)
+    {
+        if (_peers.GetValueOrDefault(voter.Node) is { VoterId: { } id } probe && id != voter.Id && voter.Id != 0)
+            Query(voter.Node, probe.Session);
+    }
+
     private void Query(NodeId peer, ulong session) => (_peers[peer] = new Probe(node, peer, session, () =>
     {
         onChanged();

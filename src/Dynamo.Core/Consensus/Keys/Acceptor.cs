@@ -32,7 +32,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
         if (row.Accepted == ballot) node.Write([], () => node.Send(from, reply));
         else if (row.Exists ? ballot < row.Promised : ballot <= group.State.Floor) Reject(from, id, row);
-        else Store(key, new(ballot.Next(), ballot, record), from, reply, isChange: !record.HasSameVersions(row.Record));
+        else Store(key, ConsistentRow.Accept(ballot, record), from, reply, !record.HasSameVersions(row.Record));
     }
 
     /// <summary>Reports the accepted ballot without promising anything.</summary>

@@ -39,6 +39,9 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
 
     public static Dot DotOf(long version) => new(Paxos, (ulong)version);
 
+    /// <summary>Returns the row after an accept, which also promises the proposer's next ballot.</summary>
+    public static ConsistentRow Accept(Ballot ballot, Record record) => new(ballot.Next(), ballot, record);
+
     /// <summary>Decodes a stored row. A missing row and an ordinary one both count as none.</summary>
     public static ConsistentRow Of(StoredRecord? stored) => stored is null || !Is(stored.Record) ? None
         : new(new((long)stored.Generation), new((long)stored.Floor), stored.Floor == 0 ? Record.Empty : stored.Record);
