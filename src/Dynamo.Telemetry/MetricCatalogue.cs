@@ -75,6 +75,8 @@ public static class MetricCatalogue
         Gauge("dynamo_ring_partitions", "Partitions of the ring.", static node => node.RingPartitions),
         Gauge("dynamo_ring_partitions_owned", "Partitions this node owns.", static node => node.PartitionsOwned),
         Gauge("dynamo_transfers_left", "Transfers that this node has yet to complete for a ring change.", static node => node.TransfersLeft),
+        Gauge("dynamo_consistent_groups_unsettled", "Partitions of consistent types whose voters are changing, or need to.",
+            static node => node.GroupsUnsettled),
         Gauge("dynamo_watchers", "Watch requests that wait on this node.", static node => node.Watches.Watchers),
         Gauge("dynamo_watch_log_bytes", "Size of this node's change logs.", static node => node.Watches.LogBytes, "By"),
         Gauge("dynamo_storage_healthy", "1 while the store works, else 0.", static node => node.StorageError is null ? 1 : 0),

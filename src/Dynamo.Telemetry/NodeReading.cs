@@ -45,6 +45,9 @@ public sealed partial record NodeReading
     /// <summary>The number of partition transfers that the current ring change still requires.</summary>
     public int TransfersLeft { get; init; }
 
+    /// <summary>The number of partitions of consistent types whose voters are changing, or need to.</summary>
+    internal int GroupsUnsettled { get; init; }
+
     /// <summary>The number of waiting watch requests, and the size of the change logs in bytes.</summary>
     internal (int Watchers, long LogBytes) Watches { get; init; }
 

@@ -186,6 +186,7 @@ public sealed class NodeTelemetry : IDisposable
                 BytesRead = requests.BytesRead,
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
+                GroupsUnsettled = _counters.GroupsUnsettled,
                 Watches = _counters.Watches,
                 ClocksAhead = _counters.ClocksAhead.Where(clock => reading.Peers.ContainsKey(clock.Key.Name))
                     .ToImmutableSortedDictionary(static clock => clock.Key.Name, static clock => clock.Value.TotalSeconds),

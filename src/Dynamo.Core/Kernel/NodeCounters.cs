@@ -48,6 +48,9 @@ public sealed class NodeCounters
     /// <summary>The number of partition transfers that a ring change still needs.</summary>
     public int TransfersLeft { get; private set; }
 
+    /// <inheritdoc cref="Observation.GroupsUnsettled"/>
+    internal int GroupsUnsettled { get; private set; }
+
     /// <summary>The number of waiting watch requests, and the size of the change logs in bytes.</summary>
     internal (int Watchers, long LogBytes) Watches { get; private set; }
 
@@ -82,6 +85,9 @@ public sealed class NodeCounters
                 break;
             case Observation.TransfersLeft left:
                 TransfersLeft = left.Pairs;
+                break;
+            case Observation.GroupsUnsettled groups:
+                GroupsUnsettled = groups.Count;
                 break;
             case Observation.ClockCompared clock:
                 ClocksAhead = ClocksAhead.SetItem(clock.Node, clock.Ahead);

@@ -36,6 +36,9 @@ public abstract record Observation
     /// <summary>The number of partition transfers that a ring change still needs.</summary>
     public sealed record TransfersLeft(int Pairs) : Observation;
 
+    /// <summary>The number of consensus groups in which this node is waiting for, or taking part in, a change.</summary>
+    internal sealed record GroupsUnsettled(int Count) : Observation;
+
     /// <summary>A requested repair has compared all replicas.</summary>
     /// <param name="Pairs">The number of pairs of a local replica and another owner.</param>
     /// <param name="KeysRepaired">The number of keys repaired.</param>

@@ -76,6 +76,7 @@ internal static class StatsEndpoint
         json.WriteNumber("ring_version", reading.RingVersion);
         json.WriteBoolean("ring_changing", reading.RingIsChanging);
         json.WriteNumber("transfers_left", reading.TransfersLeft);
+        json.WriteNumber("consistent_groups_unsettled", reading.GroupsUnsettled);
         json.WriteNumber("storage_queued_writes", reading.Store.QueuedWrites);
         json.WriteNumber("storage_row_cache_bytes", reading.Store.RowCacheBytes);
         json.WriteNumber("storage_disk_bytes", reading.Store.DiskBytes);

@@ -94,12 +94,13 @@ public sealed class ReconfigurationTests
         c.Restart(c.Owners[1], wipe: true);
         c.Run(30);
         Assert.False(c.Cluster.Get(c.Owners[0], Alice).IsSuccess);
+        Assert.All(c.Owners, node => Assert.Equal(c.Cluster.Ring.PartitionCount, UnsettledAt(c, node)));
 
         Assert.IsType<Stored>(c.Cluster.Execute(c.Owners[0], new AcceptLossRequest(ConsistentCluster.Type)));
 
         Assert.Equal("survivor", c.Read(c.Owners[1]));
         Assert.True(c.Put(c.Owners[0], "next").Version > before.Version);
-        c.Settle();
+        c.RunUntil(() => c.Owners.All(node => UnsettledAt(c, node) == 0));
     }
 
     [Fact]
@@ -237,6 +238,9 @@ public sealed class ReconfigurationTests
         c.Cluster.Wire = static (_, _, _) => true;
         return c;
     }
+
+    private static int UnsettledAt(ConsistentCluster c, NodeId node) => c.Cluster.Observations.Where(o => o.Node == node)
+        .Select(static o => o.Observation).OfType<Observation.GroupsUnsettled>().Last().Count;
 
     private static void AssertValues(ConsistentCluster c, NodeId at) =>
         Assert.All(Keys, key => Assert.Equal(key.NameText, c.Read(at, key)));

@@ -12,13 +12,15 @@ internal sealed class ConsensusGroup
 {
     private readonly ConsensusNode _node;
     private readonly VoterDirectory _voters;
+    private readonly GroupGauge _gauge;
     private readonly string _metadataName;
     private ConsensusTask? _transfer;
 
     public ConsensusGroup(
-        ConsensusNode node, VoterDirectory voters, ConsistentType type, PartitionId partition, GroupState state)
+        ConsensusNode node, VoterDirectory voters, GroupGauge gauge, ConsistentType type, PartitionId partition,
+        GroupState state)
     {
-        (_node, _voters, _metadataName) = (node, voters, type.GroupCell(partition));
+        (_node, _voters, _gauge, _metadataName) = (node, voters, gauge, type.GroupCell(partition));
         (Type, Id, State) = (type, new GroupId(type.Name, partition), state);
         Rows = new GroupRows(node, this);
         Acceptor = new Acceptor(node, this);
@@ -49,6 +51,9 @@ internal sealed class ConsensusGroup
 
     /// <summary>Whether the node proposes and votes on keys.</summary>
     public bool IsServing => IsActive && Configuration.Epoch > 0;
+
+    /// <summary>Whether the node serves in an up-to-date configuration, or rightly has no role.</summary>
+    public bool IsSettled => Role == GroupRole.None ? !Owners.Contains(_node.Self) : IsServing && !Reconfigurer.IsNeeded;
 
     public GroupRows Rows { get; }
 
@@ -160,6 +165,7 @@ internal sealed class ConsensusGroup
     /// <summary>Reconsiders what to do after a change in the ring, in reachability or in a peer's state.</summary>
     public void Review()
     {
+        _gauge.OnChange();
         if (!HasResumed || Role == GroupRole.None) return;
         Reconfigurer.Review();
         Reaper.Review();

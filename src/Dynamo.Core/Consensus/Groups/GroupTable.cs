@@ -9,6 +9,7 @@ internal sealed class GroupTable : ConsensusTask
     private readonly SortedDictionary<string, ConsensusGroup?[]> _byType = new(StringComparer.Ordinal);
     private readonly ConsensusDeparture _departure;
     private readonly VoterDirectory _voters;
+    private readonly GroupGauge _gauge;
 
     public GroupTable(ConsensusNode node, List<RowDamaged>? damageReports = null)
         : base(node)
@@ -16,6 +17,7 @@ internal sealed class GroupTable : ConsensusTask
         DamageReports = damageReports ?? [];
         _voters = new VoterDirectory(node, ReviewAll, OnPeerReturned);
         _departure = new ConsensusDeparture(node, this);
+        _gauge = new GroupGauge(node, this);
     }
 
     /// <summary>The reports of discarded rows that are not durably recorded yet. No read would find them again.</summary>
@@ -113,6 +115,7 @@ internal sealed class GroupTable : ConsensusTask
         _voters.OnView();
         _departure.OnView();
         foreach (var group in loaded) group.Resume();
+        _gauge.OnTimer();
         foreach (var report in DamageReports.ToArray()) OnRowDiscarded(report);
     }
 
@@ -121,7 +124,7 @@ internal sealed class GroupTable : ConsensusTask
         try
         {
             var state = GroupState.Load(Node.Store, type, partition, Node.Voter);
-            return new ConsensusGroup(Node, _voters, type, partition, state);
+            return new ConsensusGroup(Node, _voters, _gauge, type, partition, state);
         }
         catch (StoreFailedException fault)
         {
