@@ -101,7 +101,8 @@ public sealed class EditorTests(ConsoleFixture fixture) : BrowserTest(fixture)
         Assert.Equal(Values["gzip"].Body.ToArray(), await Download(page));
 
         var bytes = Enumerable.Range(0, 300_000).Select(static i => (byte)(i * 7)).ToArray();
-        await page["new-file"].SetInputFilesAsync(new FilePayload { Name = "f", MimeType = "image/png", Buffer = bytes });
+        await page["new-file"].SetInputFilesAsync(
+            new FilePayload { Name = "f", MimeType = "image/png", Buffer = bytes });
         await Expect(page["new-encoding"]).ToHaveValueAsync("");
         await page["put"].ClickAsync();
         await Expect(page.Page.Locator(".sibling")).ToContainTextAsync("293 KiB");
@@ -179,7 +180,8 @@ public sealed class EditorTests(ConsoleFixture fixture) : BrowserTest(fixture)
 
     private static async Task<Sibling> Store(EmbeddedCluster cluster, string key, Value value, TimeSpan? ttl = null)
     {
-        var outcome = await cluster["node1"].Put(Key.Of(Bucket, key), value, options: PutOptions.None with { Ttl = ttl });
+        var outcome = await cluster["node1"].Put(
+            Key.Of(Bucket, key), value, options: PutOptions.None with { Ttl = ttl });
         Assert.True(outcome.IsSuccess, outcome.Message);
         return await Read(cluster, key);
     }
