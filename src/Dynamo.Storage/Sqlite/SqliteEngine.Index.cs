@@ -27,6 +27,9 @@ public sealed partial class SqliteEngine
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit)
     {
         ArgumentNullException.ThrowIfNull(before);
+        // A corrupt key that looks higher than the bound would make the seek start too low and miss the rows above it.
+        // An ascending seek stops at that same row, and discards it.
+        _ = ScanKeys(partition, before.Bucket, before, 1);
         var pending = PendingRecords(partition, new KeyRange(before.Bucket, null))
             .Where(row => row.Key.CompareTo(before) < 0).ToDictionary(static row => row.Key, static row => row.Pending);
         var page = Query(reader => reader.KeysBefore(partition, before)
