@@ -66,7 +66,10 @@ internal sealed partial class ClientActor : UntypedActor
         _localChannel =
             isFallback && !isLocalContact ? null : ClientDoor.Of(Context.System).GetLocalChannel(self, isLocalContact);
         (_asyncRequests, _status) = (asyncRequests, status);
-        _router = new RequestRouter(options.Router) { Queued = () => _sequencer.Queued };
+        _router = new RequestRouter(options.Router with { IsFallback = isFallback })
+        {
+            Queued = () => _sequencer.Queued,
+        };
         _privateSystem = new PrivateActorSystem(Context.System.Settings.Config, tls, handshake, self);
         var dialler = new Dialler(
             handshake is null ? null : (socket, _, cancel) => handshake.Encrypt(new NetworkStream(socket, ownsSocket: true), cancel),

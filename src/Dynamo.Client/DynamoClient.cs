@@ -183,8 +183,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         var merged = MergeSiblings(key, outcome);
         if (merged is null || !writeBack || !call.HasTime) return new ReadAnswer(key, outcome, merged);
         var found = (Found)outcome;
-        var ttl = new PendingWrite(merged, PutOptions.None, PendingWrite.ExpiryOf(found.Siblings))
-            .TtlAt(DateTimeOffset.UtcNow);
+        var ttl = KeptExpiry.Of(found)?.TtlAt(DateTimeOffset.UtcNow);
         var written = await Put(
             key, WithIndexTerms(key, merged), found.Context, cancellationToken,
             new PutOptions { Timeout = call.Remaining, Ttl = ttl }).ConfigureAwait(false);

@@ -49,6 +49,9 @@ public sealed class ReadAnswer : IJsonView
     /// <summary>The outcome of writing <see cref="Merged"/> back; null if no write-back was attempted.</summary>
     public Outcome? WrittenBack { get; init; }
 
+    /// <summary>Whether the node reported that the key's bucket is consistent.</summary>
+    internal bool IsConsistent => BucketTraits.Of(Outcome) is { IsConsistent: true };
+
     /// <summary>The exception from the bucket's <see cref="Resolver"/> in a multi-key get.</summary>
     internal Exception? MergeError { get; init; }
 

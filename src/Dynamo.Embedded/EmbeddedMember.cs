@@ -83,6 +83,19 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     public Task<Outcome> Delete(Key key, ReadOnlyMemory<byte> context = default, PutOptions? options = null) =>
         _port.Execute(new DeleteRequest(key, context, options ?? PutOptions.None, GetOptions.None));
 
+    /// <summary>Writes or deletes a key of a consistent bucket if a condition holds.</summary>
+    /// <param name="key">The key, in a consistent bucket type.</param>
+    /// <param name="value">The value, or null to delete the key.</param>
+    /// <param name="condition">The state in which the key must be.</param>
+    /// <param name="context">The context of a read or write, for <see cref="WriteCondition.Unchanged"/>.</param>
+    /// <param name="options">The TTL, the timeout and <c>ReturnBody</c>. The quorums are ignored.</param>
+    /// <returns>One of the outcomes that <see cref="ConsistentWriteRequest"/> describes.</returns>
+    public Task<Outcome> WriteIf(
+        Key key, Value? value, WriteCondition condition, ReadOnlyMemory<byte> context = default,
+        PutOptions? options = null) =>
+        _port.Execute(
+            new ConsistentWriteRequest(key, value, condition, options ?? PutOptions.None) { Context = context });
+
     /// <summary>Adds to a counter. To read it, pass a get's siblings to <see cref="Counter.ValueOf"/>.</summary>
     public Task<Outcome> Increment(string bucket, string key, long delta = 1, PutOptions? options = null) =>
         Increment(Key.Of(bucket, key), delta, options);

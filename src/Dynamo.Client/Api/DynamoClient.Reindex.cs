@@ -55,6 +55,8 @@ public sealed partial class DynamoClient
         for (var attempt = 0; attempt < MaxReindexAttempts; attempt++)
         {
             var read = await ReadOrThrow(key, MajorityRead, call, cancellationToken).ConfigureAwait(false);
+            if (read.IsConsistent)
+                return await CompareAndSetLoop(read, Reindexed, call, cancellationToken).ConfigureAwait(false);
             if (ValueOf(read) is not { } current) return false;
             var indexed = WithIndexTerms(key, current, _format.Read<T>(key, current));
             if (read.Siblings.Any(sibling => indexed.Equals(sibling.Value))) return false;
@@ -63,7 +65,7 @@ public sealed partial class DynamoClient
                     $"{key} has {read.Siblings.Length} siblings, and rewriting it would discard all but one. "
                     + "Add Merge or KeepLatest for the bucket to the client's options, or write the object again.");
 
-            var rewrite = new PendingWrite(indexed, MajorityWrite, PendingWrite.ExpiryOf(read.Siblings));
+            var rewrite = new PendingWrite(indexed, MajorityWrite, KeptExpiry.Of(read.Outcome));
             var written = await StoreOrThrow(rewrite, read.Context).ConfigureAwait(false);
             if (canMerge) return true;
 
@@ -76,6 +78,12 @@ public sealed partial class DynamoClient
         }
 
         throw new InvalidOperationException($"{key} changed during each of {MaxReindexAttempts} attempts. Try again.");
+
+        PendingWrite? Reindexed(ReadAnswer read) =>
+            read.Value is { } stored && WithIndexTerms(key, stored, _format.Read<T>(key, stored)) is var indexed
+            && !indexed.Equals(stored)
+                ? new PendingWrite(indexed, PutOptions.None, KeptExpiry.Of(read.Outcome))
+                : null;
 
         async Task<WriteAnswer> StoreOrThrow(PendingWrite write, ReadOnlyMemory<byte> context)
         {

@@ -10,7 +10,10 @@ public sealed record DynamoEntry<T>(string Key, T? Value)
     public bool Exists { get; init; } = Value is not null;
 
     /// <summary>The causal context of the read, as an opaque, URL-safe string.</summary>
-    /// <remarks>Two reads of an unchanged object may return different strings, so do not compare them.</remarks>
+    /// <remarks>
+    /// In a consistent bucket, pass it to <see cref="IDynamoClient.TryReplaceAsync{T}"/>. In an ordinary one, two reads
+    /// of an unchanged object may return different strings, so do not compare them.
+    /// </remarks>
     public string Version { get; init; } = "";
 
     /// <summary>The time at which the object expires, or null if it has no TTL.</summary>

@@ -12,6 +12,8 @@ namespace Dynamo.Client;
 /// unreachable. A quorum that is set in the call's options is never lowered. Overload rejections are retried until the
 /// timeout. Any other failure throws <see cref="DynamoException"/>. A write that failed or was cancelled may still take
 /// effect.</para>
+/// <para>In a consistent bucket, every call on a key is linearizable and needs a majority of the key's owners. Quorum
+/// options are ignored, and a write is never sent again once it may have begun.</para>
 /// <para>Later versions may add members, so create test doubles with a mocking library.</para>
 /// </remarks>
 public partial interface IDynamoClient
@@ -36,7 +38,7 @@ public partial interface IDynamoClient
         string bucket, string key, ReadOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Writes an object, replacing the key's value, siblings, metadata and TTL.</summary>
-    /// <remarks>A concurrent write is kept as a sibling.</remarks>
+    /// <remarks>A concurrent write is kept as a sibling, except in a consistent bucket.</remarks>
     /// <param name="bucket">The bucket.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The object, which must not be null.</param>
@@ -48,8 +50,13 @@ public partial interface IDynamoClient
         CancellationToken cancellationToken = default);
 
     /// <summary>Reads, modifies and writes an object, merging concurrent updates instead of losing them.</summary>
-    /// <remarks>The object keeps its expiry time, its metadata and the index fields that other clients set.</remarks>
-    /// <param name="bucket">The bucket, which needs a merge function; see <see cref="Merging"/>.</param>
+    /// <remarks>
+    /// The object keeps its metadata, the index fields that other clients set, and an expiry time of its own. An expiry
+    /// time that came from the bucket's TTL is renewed.
+    /// <para>In a consistent bucket, the call repeats a read and a compare-and-set until it succeeds, so the change is
+    /// applied at most once. It throws if the outcome of a write is unknown.</para>
+    /// </remarks>
+    /// <param name="bucket">The bucket. An ordinary one needs a merge function; see <see cref="Merging"/>.</param>
     /// <param name="key">The key.</param>
     /// <param name="change">
     /// A function from the current object (<c>default</c> if there is none) to the new one, or to null to delete the
@@ -60,7 +67,7 @@ public partial interface IDynamoClient
     /// <returns>The stored object, including any concurrent changes that were merged into it.</returns>
     /// <exception cref="DynamoException">The read or the write failed.</exception>
     /// <exception cref="FormatException">A stored value cannot be deserialized as this type.</exception>
-    /// <exception cref="InvalidOperationException">The bucket has no merge function.</exception>
+    /// <exception cref="InvalidOperationException">The bucket is ordinary and has no merge function.</exception>
     Task<T?> UpdateAsync<T>(
         string bucket, string key, Func<T?, T?> change, WriteOptions? options = null,
         CancellationToken cancellationToken = default);
@@ -104,8 +111,8 @@ public partial interface IDynamoClient
 
     /// <summary>Rewrites the objects in a bucket whose index terms are missing or out of date.</summary>
     /// <remarks>
-    /// Objects keep their bytes, metadata and expiry time. The call is idempotent, and needs a majority of each key's
-    /// replicas. Like any write, a rewrite survives a concurrent delete of the same key.
+    /// Objects keep their bytes and metadata, and expire as after an update. The call is idempotent, and needs a
+    /// majority of each key's replicas. In an ordinary bucket, a rewrite survives a concurrent delete of the key.
     /// </remarks>
     /// <param name="bucket">The bucket, which needs at least one index; see <see cref="Indexing"/>.</param>
     /// <param name="progress">Receives the totals after every 100 keys and at the end.</param>

@@ -30,7 +30,7 @@ public sealed record WriteOptions
     public QuorumLevel DW { get; init; }
 
     /// <summary>The time to live, 1 ms to 100 years.</summary>
-    /// <remarks>If null, a write uses the bucket's TTL and an update keeps the current expiry time.</remarks>
+    /// <remarks>If null, the bucket's TTL applies, but an update keeps an object's own expiry time.</remarks>
     public TimeSpan? Ttl { get; init; }
 
     /// <summary>The time limit, 1 ms to 1 h, or null for <see cref="DynamoClientOptions.Timeout"/>.</summary>

@@ -124,6 +124,9 @@ public sealed partial class DynamoClient
 
             async Task<WriteAnswer> ExecuteOne(Put put, CancellationToken cancelOne)
             {
+                if (put.Condition is { } condition)
+                    return await WriteIf(put.Key, put.Value, condition, put.Context, put.Options, cancelOne)
+                        .ConfigureAwait(false);
                 var written = await Put(put.Key, put.Value, history.ContextFor(put), cancelOne, put.Options)
                     .ConfigureAwait(false);
                 if (written.IsSuccess) history.Add(put, written.Context);

@@ -176,7 +176,8 @@ internal sealed partial class RequestRouter
         var hasDefaultTimeout = routed.AttemptCount == 1 && left >= _settings.Timeout;
         switch (routed.Request)
         {
-            case GetRequest get:
+            case GetRequest original:
+                var get = WithTraitsIfUnknown(original);
                 return get with
                 {
                     Options = hasDefaultTimeout && ReferenceEquals(get.Options, GetOptions.None)
@@ -187,6 +188,8 @@ internal sealed partial class RequestRouter
                 return put with { Options = WithTimeout(put.Options, hasDefaultTimeout, left) };
             case DeleteRequest delete:
                 return delete with { Options = WithTimeout(delete.Options, hasDefaultTimeout, left) };
+            case ConsistentWriteRequest write:
+                return write with { Options = WithTimeout(write.Options, hasDefaultTimeout, left) };
             case IncrementRequest increment:
                 return increment with { Options = WithTimeout(increment.Options, hasDefaultTimeout, left) };
             case FindRequest find:

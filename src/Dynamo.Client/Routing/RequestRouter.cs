@@ -87,6 +87,7 @@ internal sealed partial class RequestRouter
             GetRequest get => (get.Key, get.Options.Timeout),
             PutRequest put => (put.Key, put.Options.Timeout),
             DeleteRequest delete => (delete.Key, delete.Options.Timeout),
+            ConsistentWriteRequest write => (write.Key, write.Options.Timeout),
             IncrementRequest increment => (increment.Key, increment.Options.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
@@ -103,7 +104,7 @@ internal sealed partial class RequestRouter
         // A listing continues in the cluster in which it began.
         var usesFallback = request is ReadListing { Step: not ListingStep.Begin } next
             ? _settings.HasFallback && !_listings.ContainsKey(next.Listing)
-            : HasFallenBack;
+            : HasFallenBack && MayUseFallback(request);
         if (usesFallback)
         {
             effects.Add(new RouterEffect.FallBack(request, caller, timeout));
@@ -118,7 +119,8 @@ internal sealed partial class RequestRouter
 
         var deadline = now + timeout;
         // Only a node can compute a CRDT's value from its stored rows.
-        if (request is GetRequest { Key.IsData: false } read && (coordinate ?? _settings.CoordinateGets) && TryCoordinateGet(read, caller, now, deadline, effects))
+        if (request is GetRequest { Key.IsData: false } read && (coordinate ?? _settings.CoordinateGets)
+            && IsConsistent(key) == false && TryCoordinateGet(read, caller, now, deadline, effects))
             return;
         Route(request, key, caller, deadline, now, effects);
     }
@@ -138,7 +140,7 @@ internal sealed partial class RequestRouter
         routed.OnResponse(correlation);
         if (outcome.IsSuccess || !IsRetryable(routed, outcome))
         {
-            End(routed, IncludeOtherAttempts(routed, correlation, outcome), effects);
+            End(routed, LearnBucketType(routed.Key, IncludeOtherAttempts(routed, correlation, outcome)), effects);
             return;
         }
 
@@ -194,7 +196,9 @@ internal sealed partial class RequestRouter
         (HasFallenBack, _fallBackAt) =
             IsFallbackAvailable ? (true, Instant.Never) : (false, now + (_settings.NodeTimeout / 4));
         if (!HasFallenBack) return;
-        foreach (var routed in _requests.Values.Where(r => !IsPinnedToNode(r.Request) && (!r.MayHaveExecuted || r.MayResend(_settings.Resend))).ToList())
+        var movable = _requests.Values.Where(r => !IsPinnedToNode(r.Request) && MayUseFallback(r.Request)
+            && (!r.MayHaveExecuted || r.MayResend(_settings.Resend)));
+        foreach (var routed in movable.ToList())
         {
             _requests.Remove(routed.Id);
             routed.ReleaseInFlight();
@@ -242,6 +246,7 @@ internal sealed partial class RequestRouter
         var (context, value) = request switch
         {
             PutRequest put => (put.Context, put.Value),
+            ConsistentWriteRequest write => (write.Context, write.Value),
             DeleteRequest delete => (delete.Context, null),
             _ => default,
         };
@@ -249,6 +254,8 @@ internal sealed partial class RequestRouter
             request is PutRequest { Key.IsData: true } ? DataContext.MaxTokenBytes : ContextCodec.MaxTokenBytes;
         if (context.Length > maxContextBytes)
             return new BadContext($"The context has more than {maxContextBytes} bytes.");
+        if (request is ConsistentWriteRequest { Condition: var condition } && !Enum.IsDefined(condition))
+            return new BadRequest($"No write condition has the number {(int)condition}.");
         if (FindRequest.Reject(request, rings: null) is { } invalid) return invalid;
         if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
@@ -263,6 +270,7 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            ConsistentWriteRequest => ("consistent buckets", ConsistentType.Level),
             FindRequest { Range.IsDescending: true } => ("descending index queries", FindRequest.DescendingLevel),
             FindRequest => ("secondary indexes", FindRequest.Level),
             _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("bucket types", BucketTypes.Level),
@@ -396,6 +404,7 @@ internal sealed partial class RequestRouter
             PutRequest put => new TimedOut(QuorumKind.W, put.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
             DeleteRequest delete => new TimedOut(QuorumKind.W, delete.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
             IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
+            ConsistentWriteRequest => new TimedOut(QuorumKind.PW, (n / 2) + 1, 0, routed.MayHaveExecuted),
             ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
             FindRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),

@@ -117,7 +117,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
         DeleteRequest => policy != ResendPolicy.Never,
         PutRequest { Key.IsData: true } put when DataUpdate.Read(put.Value, out _) is not { ChangesCounter: false } => false,
         PutRequest put => policy == ResendPolicy.Always || (policy == ResendPolicy.WithContext && !put.Context.IsEmpty),
-        // This includes increments, which would count twice.
+        // This includes increments, which would count twice, and consistent writes.
         _ => false,
     };
 
@@ -197,4 +197,7 @@ internal sealed record RouterSettings
 
     /// <summary>Whether a linked cluster takes requests while no node of this one is reachable.</summary>
     public bool HasFallback { get; init; }
+
+    /// <summary>Whether this router serves the linked cluster on behalf of another.</summary>
+    public bool IsFallback { get; init; }
 }

@@ -16,9 +16,17 @@ public sealed partial class DynamoClient
 
     // Replaces or deletes the current versions without deserializing them, so that a malformed one can be replaced too.
     // Returns null if there was nothing to delete.
-    private Task<WriteAnswer?> Overwrite(
-        Key key, Value? value, WriteRules rules, Call call, CancellationToken cancellationToken) =>
-        ReadThenWrite(key, _ => rules.Overwrite(value), rules, call, cancellationToken);
+    private async Task<WriteAnswer?> Overwrite(
+        Key key, Value? value, WriteRules rules, Call call, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var write = rules.Overwrite(value);
+        var read = IsKnownConsistent(key) ? null
+            : await ReadSiblings(key, rules.ReadOptions, call, cancellationToken).ConfigureAwait(false);
+        return read is { IsConsistent: false }
+            ? await WriteAfterRead(read, _ => write, rules, call, cancellationToken).ConfigureAwait(false)
+            : await StoreIf(key, write, WriteCondition.None, default, call, cancellationToken).ConfigureAwait(false);
+    }
 
     private async Task<T?> UpdateObject<T>(
         Key key, Func<T?, T?> change, WriteRules rules, CancellationToken cancellationToken)
@@ -42,15 +50,24 @@ public sealed partial class DynamoClient
         Key key, Func<Value?, Value?> change, WriteRules rules, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
-        var (resolver, call) = (ResolverForUpdate(key.Bucket), CallFor(rules));
+        // A typed bucket may be consistent and so need no resolver, which only the read reveals.
+        var (resolver, call) = (TypedBucket.IsTyped(key.Bucket) ? null : ResolverForUpdate(key.Bucket), CallFor(rules));
         using var updateLock = await _updateLocks.Acquire(key, call.Remaining / 2, cancellationToken)
             .ConfigureAwait(false);
         var (value, keepsExpiry) = ((Value?)null, false);
-        var written = await ReadThenWrite(key, Prepare, rules, call, cancellationToken).ConfigureAwait(false);
+        var first = await ReadSiblings(key, rules.ReadOptions, call, cancellationToken).ConfigureAwait(false);
+        if (first.IsConsistent)
+        {
+            await CompareAndSetLoop(first, Prepare, call, cancellationToken).ConfigureAwait(false);
+            return value;
+        }
+
+        resolver ??= ResolverForUpdate(key.Bucket);
+        var written = await WriteAfterRead(first, Prepare, rules, call, cancellationToken).ConfigureAwait(false);
         // The change is now stored. If merging fails, the siblings remain for the next writer to merge.
         for (var i = 0; i < MaxMerges && written is { IsSuccess: true, Siblings.Length: > 1 } && call.HasTime; i++)
         {
-            var (siblings, context) = (written.Siblings, written.Context);
+            var (basis, siblings, context) = (written.Outcome, written.Siblings, written.Context);
             value = WithIndexTerms(key, resolver(key, siblings));
             var hasBackedOff = siblings.Length > ContendedSiblingCount
                 && await call.BackOff(cancellationToken).ConfigureAwait(false);
@@ -63,11 +80,11 @@ public sealed partial class DynamoClient
                 value = ValueOf(read)!;
                 if (read.Siblings.Length == 1) break;
                 value = WithIndexTerms(key, value);
-                (siblings, context) = (read.Siblings, read.Context);
+                (basis, siblings, context) = (read.Outcome, read.Siblings, read.Context);
             }
 
             if (siblings.All(sibling => value.Equals(sibling.Value))) break;
-            var write = rules.Update(value, siblings);
+            var write = rules.Update(value, basis);
             var options = write.Options with { Timeout = call.Remaining, Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
             written = await Put(key, value, context, options).ConfigureAwait(false);
         }
@@ -78,12 +95,12 @@ public sealed partial class DynamoClient
         {
             var found = ValueOf(WithMerged(read));
             value = change(found);
-            keepsExpiry = rules.KeepsExpiry && PendingWrite.ExpiryOf(read.Siblings) is not null;
-            if (value is null || !ReferenceEquals(value, found)) return rules.Update(value, read.Siblings);
+            keepsExpiry = rules.KeepsExpiry && KeptExpiry.Of(read.Outcome) is not null;
+            if (value is null || !ReferenceEquals(value, found)) return rules.Update(value, read.Outcome);
             if (read.Siblings.Length == 1) return null;
             // The value is unchanged, but is written anyway to replace the siblings that it was merged from.
             value = WithIndexTerms(key, value);
-            return rules.Update(value, read.Siblings);
+            return rules.Update(value, read.Outcome);
         }
     }
 
@@ -104,12 +121,12 @@ public sealed partial class DynamoClient
         return resolver;
     }
 
-    // Reads the key and sends the write that `prepare` returns, if any. Returns null if no write was needed.
-    private async Task<WriteAnswer?> ReadThenWrite(
-        Key key, Func<ReadAnswer, PendingWrite?> prepare, WriteRules rules, Call call,
+    // Sends the write that `prepare` returns for a read, if any. Returns null if no write was needed.
+    private async Task<WriteAnswer?> WriteAfterRead(
+        ReadAnswer read, Func<ReadAnswer, PendingWrite?> prepare, WriteRules rules, Call call,
         CancellationToken cancellationToken)
     {
-        var read = await ReadSiblings(key, rules.ReadOptions, call, cancellationToken).ConfigureAwait(false);
+        var key = read.Key;
         while (true)
         {
             if (prepare(read) is not { } write) return null;
@@ -138,9 +155,13 @@ public sealed partial class DynamoClient
         Key key, GetOptions options, Call call, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);
+        // A consistent read cannot fall back to one replica, so its only attempt gets all the time.
+        if (IsKnownConsistent(key)) options = options with { R = QuorumSize.Quorum };
         var outcome = await call.Read(options with { IncludeExpiry = true }, Attempt, cancellationToken)
             .ConfigureAwait(false);
-        return outcome.IsSuccess ? new ReadAnswer(key, outcome) : throw new DynamoException(key, outcome);
+        var read = outcome.IsSuccess ? new ReadAnswer(key, outcome) : throw new DynamoException(key, outcome);
+        RememberIfConsistent(read);
+        return read;
 
         Task<Outcome> Attempt(GetOptions attempt) =>
             Send("get", key, new AsyncRequest(new GetRequest(key, attempt)), cancellationToken);

@@ -49,7 +49,8 @@ public sealed partial class DynamoClient
     /// Siblings are merged before the change, and again afterwards if other clients wrote concurrently, so the bucket
     /// needs a merge function (<see cref="Merging.Merge{T}(DynamoClientOptions,string,Func{T,T,T})"/>). With
     /// <c>KeepLatest</c>, or in a last-write-wins bucket, concurrent updates can be lost. The object keeps its
-    /// metadata, the index fields that other clients set, and its expiry time unless the options have a TTL.
+    /// metadata, the index fields that other clients set, and an expiry time of its own unless the options have a TTL.
+    /// In a consistent bucket, the call is a compare-and-set loop and needs no merge function.
     /// <code>
     /// await client.Update&lt;Cart&gt;("carts", "alice", cart => (cart ?? Cart.Empty).Add("milk"));
     /// </code>

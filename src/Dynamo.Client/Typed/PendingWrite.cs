@@ -6,8 +6,8 @@ namespace Dynamo.Client;
 /// <summary>A put or delete that is to replace the versions that were just read.</summary>
 /// <param name="Value">The value, or null for a delete.</param>
 /// <param name="Options">The caller's options.</param>
-/// <param name="ExpiresAt">The expiry time to keep unless the options have a TTL, or null for none.</param>
-internal sealed record PendingWrite(Value? Value, PutOptions Options, DateTimeOffset? ExpiresAt = null)
+/// <param name="Kept">The expiry time to keep unless the options have a TTL, or null for none.</param>
+internal sealed record PendingWrite(Value? Value, PutOptions Options, KeptExpiry? Kept = null)
 {
     /// <summary>Returns the time at which the last of the siblings expires, or null if one never does.</summary>
     public static DateTimeOffset? ExpiryOf(ImmutableArray<Sibling> siblings) =>
@@ -15,12 +15,7 @@ internal sealed record PendingWrite(Value? Value, PutOptions Options, DateTimeOf
         : DateTimeOffset.UnixEpoch.AddTicks(siblings.Max(static s => s.ExpiresAt) * TimeSpan.TicksPerMicrosecond);
 
     /// <summary>Returns the TTL for a request that is sent at the given time.</summary>
-    /// <remarks>Requests carry a duration, so the expiry time shifts by the clock skew and the latency.</remarks>
-    public TimeSpan? TtlAt(DateTimeOffset now) =>
-        Value is null ? null
-        : Options.Ttl ?? (ExpiresAt - now is { } left
-            ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, Expiry.MinTtl.Ticks, Expiry.MaxTtl.Ticks))
-            : null);
+    public TimeSpan? TtlAt(DateTimeOffset now) => Value is null ? null : Options.Ttl ?? Kept?.TtlAt(now);
 }
 
 /// <summary>The options and rules of a call that reads a key and then writes it.</summary>
@@ -48,8 +43,8 @@ internal sealed record WriteRules(Func<Value?, PutOptions?> OptionsOf, TimeSpan?
     /// <summary>Returns the write that replaces a key regardless of its contents.</summary>
     public PendingWrite Overwrite(Value? value) => new(value, OptionsOf(value) ?? PutOptions.None);
 
-    /// <summary>Returns the write of a value that was derived from siblings. Its result lists any new ones.</summary>
-    public PendingWrite Update(Value? value, ImmutableArray<Sibling> siblings) => new(
+    /// <summary>Returns the write of a value that was derived from a read. Its result lists any new siblings.</summary>
+    public PendingWrite Update(Value? value, Outcome read) => new(
         value, (OptionsOf(value) ?? PutOptions.None) with { ReturnBody = value is not null },
-        KeepsExpiry ? PendingWrite.ExpiryOf(siblings) : null);
+        KeepsExpiry ? KeptExpiry.Of(read) : null);
 }

@@ -184,9 +184,10 @@ internal sealed class InFlightConsistent : InFlightRequest
     private Outcome ReadOutcome(Record record)
     {
         var included = _get!.Options.IncludeRecord ? record : null;
-        return record.Siblings is [{ IsTombstone: false } value]
+        Outcome outcome = record.Siblings is [{ IsTombstone: false } value]
             ? new Found(record.Siblings, ContextOf(value)) { Record = included }
             : new NotFound(ContextOf(null), DeletedAt: null) { Record = included };
+        return Expiry.AsRequested(outcome, _get.Options, Node.View!.PropertiesOf(_key.Bucket));
     }
 
     private Stored WriteOutcome(ConsistentWriteRequest write, Record record)

@@ -28,7 +28,8 @@ internal static class ConsistentRequests
             or ConsistentWriteRequest { Key.IsData: true } =>
             "cannot hold counters or data types. Store a plain value and update it with compare-and-set.",
         PutRequest or DeleteRequest =>
-            "accepts only conditional writes, which are never resent. Upgrade the client and use those.",
+            "accepts only conditional writes, which are never resent. Send the write with a condition, "
+            + "or upgrade the client and use IDynamoClient.",
         OwnerReadRequest => "cannot be read from single owners. Upgrade the client, or let a node coordinate the get.",
         MergeRequest => "cannot merge records from another cluster. Write its keys with conditional puts.",
         ConsistentWriteRequest { Condition: not WriteCondition.Unchanged, Context.IsEmpty: false } =>

@@ -40,9 +40,11 @@ public static partial class Expiry
         _ => null,
     };
 
-    /// <summary>Marks the outcome of a get to be sent with its expiry times, if the options request them.</summary>
-    internal static Outcome AsRequested(Outcome outcome, GetOptions options) =>
-        options.IncludeExpiry && outcome is Found found ? found with { IncludesExpiry = true } : outcome;
+    /// <summary>Marks the outcome of a get to be sent with expiry times and bucket traits, if it requests them.</summary>
+    internal static Outcome AsRequested(Outcome outcome, GetOptions options, BucketProperties bucket) =>
+        !options.IncludeExpiry ? outcome
+        : new BucketTraits(bucket.Consistent, bucket.Ttl)
+            .AttachTo(outcome is Found found ? found with { IncludesExpiry = true } : outcome);
 
     /// <summary>Returns the effective TTL of a put, or null if the value does not expire.</summary>
     internal static TimeSpan? TtlOf(PutRequest put, BucketProperties bucket) =>

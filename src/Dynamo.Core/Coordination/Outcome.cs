@@ -46,6 +46,9 @@ public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte
     /// <summary>Whether the expiry times are serialized; see <see cref="GetOptions.IncludeExpiry"/>.</summary>
     internal bool IncludesExpiry { get; init; }
 
+    /// <summary>The bucket's traits if <see cref="GetOptions.IncludeExpiry"/> is set, otherwise null.</summary>
+    internal BucketTraits? Traits { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => Siblings.Length == 1 ? "One value." : $"{Siblings.Length} siblings.";
@@ -65,6 +68,9 @@ public sealed record NotFound(ReadOnlyMemory<byte> Context, long? DeletedAt) : O
 
     /// <summary>The tombstones and expired values, if <see cref="GetOptions.IncludeRecord"/> is set; else null.</summary>
     internal Record? Record { get; init; }
+
+    /// <inheritdoc cref="Found.Traits"/>
+    internal BucketTraits? Traits { get; init; }
 
     public override bool IsSuccess => true;
 

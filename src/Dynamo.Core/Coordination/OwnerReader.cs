@@ -11,14 +11,14 @@ public sealed partial class OwnerReader
 {
     private readonly OwnerReadRequest _request;
     private readonly ReadQuorum _quorum;
-    private readonly bool _lastWriteWins;
+    private readonly BucketProperties _bucket;
     private readonly NodeId _self;
 
-    private OwnerReader(OwnerReadRequest request, ReadQuorum quorum, bool lastWriteWins, NodeId self, PartitionId partition, Instant deadline)
+    private OwnerReader(OwnerReadRequest request, ReadQuorum quorum, BucketProperties bucket, NodeId self, PartitionId partition, Instant deadline)
     {
         _request = request;
         _quorum = quorum;
-        _lastWriteWins = lastWriteWins;
+        _bucket = bucket;
         _self = self;
         Partition = partition;
         Deadline = deadline;
@@ -57,7 +57,7 @@ public sealed partial class OwnerReader
         owners = owners[..view.Ring.PreferenceList(partition, owners)];
         if (ReadQuorum.Validate(bucket, request.Options) is { } error) refusal = new BadRequest(error.Message);
         else if (!owners.Contains(view.SelfIndex)) refusal = new Unavailable(QuorumKind.R, quorum.R, 0);
-        return refusal is null ? new OwnerReader(request, quorum, bucket.IsLastWriteWins, view.Self, partition, deadline) : null;
+        return refusal is null ? new OwnerReader(request, quorum, bucket, view.Self, partition, deadline) : null;
     }
 
     /// <summary>Handles the replica's response, hiding values that have expired.</summary>
@@ -71,9 +71,9 @@ public sealed partial class OwnerReader
         }
 
         var shown = reply.Record.BodyBytes <= _request.ShowUpTo
-            ? new ReadResult(null, reply.Record, _lastWriteWins, _self).ToOutcome(_request.Key, contexts, now)
+            ? new ReadResult(null, reply.Record, _bucket.IsLastWriteWins, _self).ToOutcome(_request.Key, contexts, now)
             : null;
-        if (shown is not null) shown = Expiry.AsRequested(shown, _request.Options);
+        if (shown is not null) shown = Expiry.AsRequested(shown, _request.Options, _bucket);
         Outcome ??= new OwnerRead(_quorum, VersionsHash.Of(reply.Record), shown);
     }
 

@@ -135,7 +135,7 @@ public sealed record GetOptions
     /// <summary>Whether to return the full <see cref="Found.Record"/>, for migration. Not serialized.</summary>
     internal bool IncludeRecord { get; init; }
 
-    /// <summary>Whether a remote client wants <see cref="Sibling.ExpiresAt"/>, which older ones cannot read.</summary>
+    /// <summary>Whether a remote client wants expiry times and bucket traits, which older ones cannot read.</summary>
     /// <remarks>It requires protocol level <see cref="Expiry.ReadLevel"/>.</remarks>
     internal bool IncludeExpiry { get; init; }
 }

@@ -112,5 +112,7 @@ internal enum OutcomeTag : byte
     OwnerRead = 12,
     Matches = 13,
     ConditionFailed = 20,
+
+    // 21 is WireCodec.TraitsPrefix.
     WatchPage = 30,
 }

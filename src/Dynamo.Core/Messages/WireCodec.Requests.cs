@@ -182,6 +182,7 @@ public static partial class WireCodec
     /// <summary>Appends an outcome, truncating its reason to 1,000 characters.</summary>
     public static void WriteOutcome(WireWriter to, Outcome outcome)
     {
+        if (BucketTraits.Of(outcome) is { } traits) WriteTraits(to, traits);
         switch (outcome)
         {
             case OwnerRead o:
@@ -264,6 +265,7 @@ public static partial class WireCodec
         Outcome? outcome = (OutcomeTag)tag switch
         {
             OutcomeTag.OwnerRead => new OwnerRead(Quorum(ref from), from.Fixed64(), from.Bool() ? ReadGetOutcome(ref from) : null),
+            (OutcomeTag)TraitsPrefix => ReadWithTraits(ref from),
             OutcomeTag.Found => ReadFound(ref from),
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => ReadStored(ref from),
@@ -307,11 +309,13 @@ public static partial class WireCodec
         from.Count(Core.BucketProperties.MaxNVal), from.Count(QuorumSize.MaxNumber), from.Count(QuorumSize.MaxNumber), from.Bool(), from.Bool());
 
     // Accepts only the results of a get, so that untrusted input cannot nest outcomes without limit.
-    private static Outcome? ReadGetOutcome(ref WireReader from)
+    private static Outcome? ReadGetOutcome(ref WireReader from, bool allowsTraits = true)
     {
         var tag = from.Byte();
         switch ((OutcomeTag)tag)
         {
+            case (OutcomeTag)TraitsPrefix when allowsTraits:
+                return ReadWithTraits(ref from);
             case OutcomeTag.Found:
                 return ReadFound(ref from);
             case OutcomeTag.NotFound:

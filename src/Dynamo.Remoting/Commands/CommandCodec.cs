@@ -160,6 +160,14 @@ internal static class CommandCodec
                 new Put(put.Key, value) { Context = OrDefault(put.Context), Options = put.Options },
             (BodyKind.Complete, DeleteRequest delete) =>
                 new Delete(delete.Key) { Context = OrDefault(delete.Context), Options = delete.Options },
+            (BodyKind.Complete, ConsistentWriteRequest { Value: { } value } write) => new Put(write.Key, value)
+            {
+                Condition = write.Condition, Context = OrDefault(write.Context), Options = write.Options,
+            },
+            (BodyKind.Complete, ConsistentWriteRequest write) => new Delete(write.Key)
+            {
+                Condition = write.Condition, Context = OrDefault(write.Context), Options = write.Options,
+            },
             (BodyKind.Complete, IncrementRequest { Key.IsData: false } increment) =>
                 new Increment(increment.Key, increment.Delta) { Options = increment.Options },
             (BodyKind.GetStub, GetRequest stub) => new Get(stub.Key),

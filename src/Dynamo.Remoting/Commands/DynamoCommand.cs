@@ -46,6 +46,10 @@ public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeed
         if (this is { Key: null } or Get { Options: null } or Put { Options: null } or Delete { Options: null }
             or Increment { Options: null })
             return new BadRequest("The Key and Options of a command must not be null.");
+        if (this is Put { Condition: not null, Value: null })
+            return new BadRequest("The Value of a Put must not be null. Use Delete to remove a key.");
+        if (((this as Put)?.Condition ?? (this as Delete)?.Condition) is { } condition && !Enum.IsDefined(condition))
+            return new BadRequest($"No write condition has the number {(int)condition}.");
         return Timeout < TimeSpan.FromMilliseconds(1) || Timeout > TimeSpan.FromHours(1)
             ? new BadRequest("The timeout must be 1 millisecond to 1 hour.")
             : null;
@@ -99,12 +103,18 @@ public sealed record Put(Key Key, Value Value) : DynamoCommand(Key)
     /// <summary>The causal context from a read of this key. An empty context makes the write concurrent.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
+    /// <summary>The state in which the key must be. A consistent bucket requires it; others reject it.</summary>
+    /// <remarks>The outcomes are those of a <see cref="ConsistentWriteRequest"/>.</remarks>
+    public WriteCondition? Condition { get; init; }
+
     /// <summary>Overrides of the bucket's properties.</summary>
     public PutOptions Options { get; init; } = PutOptions.None;
 
     internal override TimeSpan? Timeout => Options.Timeout;
 
-    internal override ClientRequest ToRequest() => new PutRequest(Key, Context, Value, Options);
+    internal override ClientRequest ToRequest() => Condition is { } condition
+        ? new ConsistentWriteRequest(Key, Value, condition, Options) { Context = Context }
+        : new PutRequest(Key, Context, Value, Options);
 }
 
 /// <summary>A command that deletes a key. The outcome is Stored, NotFound (nothing to delete) or a failure.</summary>
@@ -120,12 +130,18 @@ public sealed record Delete(Key Key) : DynamoCommand(Key)
     /// <summary>The causal context from a read of this key. If it is empty, the node reads the key first.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
+    /// <summary>The state in which the key must be. A consistent bucket requires it; others reject it.</summary>
+    /// <remarks>The outcomes are those of a <see cref="ConsistentWriteRequest"/>.</remarks>
+    public WriteCondition? Condition { get; init; }
+
     /// <summary>Overrides for the write.</summary>
     public PutOptions Options { get; init; } = PutOptions.None;
 
     internal override TimeSpan? Timeout => Options.Timeout;
 
-    internal override ClientRequest ToRequest() => new DeleteRequest(Key, Context, Options, GetOptions.None);
+    internal override ClientRequest ToRequest() => Condition is { } condition
+        ? new ConsistentWriteRequest(Key, null, condition, Options) { Context = Context }
+        : new DeleteRequest(Key, Context, Options, GetOptions.None);
 }
 
 /// <summary>A command that adds to a counter. The outcome is Stored or a failure.</summary>

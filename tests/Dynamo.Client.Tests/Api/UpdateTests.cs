@@ -52,6 +52,36 @@ public sealed class UpdateTests(SharedCluster shared) : IClassFixture<SharedClus
         }
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task An_update_renews_the_TTL_of_the_bucket_but_not_that_of_the_object(bool consistent, bool coordinate)
+    {
+        var (type, day) = ($"sessions-{consistent}-{coordinate}", TimeSpan.FromDays(1));
+        await shared.Cluster.CreateBucketType(type, new BucketProperties { Ttl = day, Consistent = consistent });
+        var (sliding, own) = (Key.Of(type, "b", "sliding"), Key.Of(type, "b", "own"));
+        await using var client = shared.Cluster.Connect(
+            o => o.Merge<string[]>(type, "b", SharedCluster.Union) with { CoordinateGets = coordinate });
+        await client.Write<string[]>(sliding, ["milk"]);
+        await client.Write<string[]>(own, ["milk"], OneHour);
+        await client.Update<string[]>(sliding, static _ => ["salt"]);
+        await client.Update<string[]>(own, static _ => ["salt"]);
+        var renewed = Assert.Single(Assert.IsType<Found>(await shared.Cluster["node1"].Get(sliding)).Siblings);
+        Assert.Equal(day, TimeSpan.FromMicroseconds(renewed.ExpiresAt - renewed.Timestamp));
+        Assert.Equal(1, await shared.HoursToLive(own));
+    }
+
+    [Fact]
+    public void An_expiry_time_is_still_kept_after_an_update_at_which_exactly_the_TTL_of_the_bucket_remained()
+    {
+        var (ttl, now) = (TimeSpan.FromHours(1), DateTimeOffset.UnixEpoch);
+        var sent = new KeptExpiry(now + ttl, ttl).TtlAt(now);
+        var written = new Sibling(default, 0, Json("milk")) { ExpiresAt = (long)sent.TotalMicroseconds };
+        Assert.NotNull(KeptExpiry.Of(new Found([written], default) { Traits = new BucketTraits(false, ttl) }));
+        Assert.InRange(sent, ttl - TimeSpan.FromSeconds(2), ttl);
+    }
+
     [Fact]
     public async Task An_explicit_TTL_replaces_the_expiry_time_and_a_write_removes_it()
     {

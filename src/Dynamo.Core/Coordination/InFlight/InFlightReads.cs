@@ -38,7 +38,9 @@ internal sealed class InFlightGet(CoordinatingNode node, RequestOrigin origin, G
     {
         if (_get?.Result is not { } read) return Rejection;
         if (request.Options.PlainContext) read = read with { Fastest = default };
-        var outcome = Expiry.AsRequested(read.ToOutcome(request.Key, Node.Contexts, now), request.Options);
+        var outcome = read.ToOutcome(request.Key, Node.Contexts, now);
+        if (request.Options.IncludeExpiry)
+            outcome = Expiry.AsRequested(outcome, request.Options, Node.View!.PropertiesOf(request.Key.Bucket));
         return !request.Options.IncludeRecord ? outcome : outcome switch
         {
             Found found => found with { Record = read.Merged },
