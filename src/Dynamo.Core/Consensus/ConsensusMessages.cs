@@ -64,7 +64,7 @@ internal enum CallStatus
     WrongSession,
 }
 
-/// <summary>Phase 1 for a key. The response omits a record whose ballot is not above <paramref name="Known"/>.</summary>
+/// <summary>Phase 1 for a key. A record is returned only if its ballot exceeds <paramref name="Known"/>.</summary>
 internal sealed record PaxosPrepare(RequestId Id, Key Key, Ballot Ballot, Ballot Known) : Message;
 
 /// <summary>Phase 2 for a key.</summary>
@@ -157,7 +157,7 @@ internal sealed record GroupSurvey(RequestId Id, GroupId First) : Message
 internal sealed record GroupSurveyReply(RequestId Id, ulong VoterId, ImmutableArray<GroupReport> Reports)
     : Message, IConsensusResponse;
 
-/// <summary>A node-local request to restart a type's lost groups. The response is a <see cref="ForwardReply"/>.</summary>
+/// <summary>A node-local request to restart a type's lost groups, answered by <see cref="ForwardReply"/>.</summary>
 internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining) : Message;
 
 /// <summary>A node-local report of a corrupt row. The key is null if the row was discarded.</summary>

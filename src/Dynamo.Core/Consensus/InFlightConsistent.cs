@@ -127,7 +127,7 @@ internal sealed class InFlightConsistent : InFlightRequest
             if (context.Vector.IsEmpty) condition = WriteCondition.Absent;
             else if (context.Vector.Ranges is [var only] && ConsistentRow.IsVersion(new Dot(only.Replica, only.Last)))
                 version = (long)only.Last;
-            else return new BadContext("The context is not from a consistent bucket. Read the key and use its context.");
+            else return new BadContext("The context is not from a consistent bucket. Use the context of a get.");
         }
 
         var ttl = write.Value is null ? null : write.Options.Ttl ?? Node.View!.PropertiesOf(_key.Bucket).Ttl;
@@ -203,31 +203,4 @@ internal sealed class InFlightConsistent : InFlightRequest
     // The context of an absent key names no version, so it stays valid when the tombstone is reaped.
     private byte[] ContextOf(Sibling? value) => Node.Contexts.Encode(
         _key, value is null ? CausalContext.Empty : new CausalContext(VersionVector.Of(DotRange.Of(value.Dot))));
-}
-
-/// <summary>An administrator's request to accept a loss, which this node's <see cref="LossRecovery"/> executes.</summary>
-internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin origin, AcceptLossRequest request)
-    : InFlightRequest(node, origin, "accept_loss", request.Timeout)
-{
-    private Outcome? _outcome;
-
-    protected override Instant NextDeadline => RequestDeadline;
-
-    public override void Start(Instant now, Effects effects)
-    {
-        StopLagTimer(now);
-        effects.Send(Node.Self, new AcceptLoss(Origin.Id, request.Type, (RequestDeadline - now) * 0.9));
-    }
-
-    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
-    {
-        if (from == Node.Self && message is ForwardReply reply) _outcome ??= reply.Outcome;
-    }
-
-    public override void OnTime(Instant now, Effects effects)
-    {
-        if (now >= RequestDeadline) _outcome ??= LossRecovery.NotLoaded(Node.Self);
-    }
-
-    public override Outcome? Advance(Instant now, Effects effects) => _outcome;
 }

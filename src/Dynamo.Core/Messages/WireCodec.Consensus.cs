@@ -17,7 +17,8 @@ public static partial class WireCodec
         return new Ballot((long)(value & long.MaxValue));
     }
 
-    private static bool IsConsensus(MessageTag tag) => tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply;
+    private static bool IsConsensus(MessageTag tag) =>
+        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
     {
@@ -161,16 +162,19 @@ public static partial class WireCodec
             new TombstoneRemove(Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
         MessageTag.GroupStatus => new GroupStatus(Group(ref from), GroupReport.Read(ref from), from.Bool()),
         MessageTag.ConfigurationVote => new ConfigurationVote(
-            Id(ref from), Group(ref from), ReadBallot(ref from), from.Bool() ? GroupConfiguration.Read(ref from) : null),
+            Id(ref from), Group(ref from), ReadBallot(ref from),
+            from.Bool() ? GroupConfiguration.Read(ref from) : null),
         MessageTag.ConfigurationVoteReply => new ConfigurationVoteReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ConfigurationAcceptor.Read(ref from)),
         MessageTag.RowsGet => new RowsGet(
             Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from), Keys(ref from)),
-        MessageTag.RowsReply => new RowsReply(Id(ref from), GroupReport.Read(ref from), Page(ref from, Row), from.Bool()),
+        MessageTag.RowsReply =>
+            new RowsReply(Id(ref from), GroupReport.Read(ref from), Page(ref from, Row), from.Bool()),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
         MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),
-        MessageTag.GroupSurveyReply => new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),
+        MessageTag.GroupSurveyReply =>
+            new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),
         _ => null,
     };
 

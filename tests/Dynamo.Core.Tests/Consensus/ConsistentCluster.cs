@@ -73,7 +73,7 @@ internal sealed class ConsistentCluster
         Cluster.Start(node);
     }
 
-    /// <summary>Runs until exactly the running owners are active in every group, and no other node has a role.</summary>
+    /// <summary>Runs until the running owners are active in every group, and no other node has a role.</summary>
     public void Settle()
     {
         for (var seconds = 0; !IsSettled(); seconds++)

@@ -24,7 +24,8 @@ public sealed class ConsistentKeyTests
         var created = Assert.IsType<Stored>(c.Cluster.Execute(first, Write("a", WriteCondition.Unchanged, absent)));
         Assert.Equal(new ConditionFailed(true), c.Cluster.Execute(last, Write("x", WriteCondition.Absent)));
         var replaced = Assert.IsType<Stored>(c.Cluster.Execute(last, Write("b", WriteCondition.Unchanged, created)));
-        Assert.Equal(new ConditionFailed(true), c.Cluster.Execute(first, Write("x", WriteCondition.Unchanged, created)));
+        var outdated = Write("x", WriteCondition.Unchanged, created);
+        Assert.Equal(new ConditionFailed(true), c.Cluster.Execute(first, outdated));
 
         Assert.True(replaced.Version > created.Version);
         Assert.All(c.Cluster.Nodes, node => Assert.Equal("b", c.Read(node)));
@@ -209,7 +210,8 @@ public sealed class ConsistentKeyTests
         c.Put(c.Owners[0], "a");
 
         var record = c.RowAt(c.Owners[0]).Record;
-        var put = new ReplicaPut(new RequestId(1), c.Cluster.Ring.PartitionOf(Alice), Alice, record, default, PutReason.Write);
+        var put = new ReplicaPut(
+            new RequestId(1), c.Cluster.Ring.PartitionOf(Alice), Alice, record, default, PutReason.Write);
         c.Cluster.Deliver(c.Owners[0], c.Owners[2], put);
         Assert.True(c.Cluster.Repair(c.Owners[2]));
 

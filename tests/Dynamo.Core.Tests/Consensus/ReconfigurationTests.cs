@@ -76,8 +76,8 @@ public sealed class ReconfigurationTests
         c.Run(20);
 
         Assert.False(c.Cluster.Get(c.Owners[2], Alice).IsSuccess);
-        var refused = Assert.IsType<NotReady>(c.Cluster.Execute(c.Owners[2], new AcceptLossRequest(ConsistentCluster.Type)));
-        Assert.Contains(c.Owners[0].Name, refused.Message);
+        var outcome = c.Cluster.Execute(c.Owners[2], new AcceptLossRequest(ConsistentCluster.Type));
+        Assert.Contains(c.Owners[0].Name, Assert.IsType<NotReady>(outcome).Message);
 
         c.Cluster.Start(c.Owners[0]);
         c.Settle();
@@ -188,7 +188,8 @@ public sealed class ReconfigurationTests
         var (at, joining) = (c.Owners[1], new NodeId("n11"));
         c.Cluster.Add(joining);
         c.Run(2);
-        Assert.Equal("", c.Cluster.Change(at, force: false, new MembershipChange.Join(new RingMember(joining), Origin)));
+        var join = new MembershipChange.Join(new RingMember(joining), Origin);
+        Assert.Equal("", c.Cluster.Change(at, force: false, join));
 
         var latest = Keys.Select(key => c.Cluster.Get(at, key)).ToList();
         while (!c.Cluster.IsSettled(2))
@@ -239,7 +240,8 @@ public sealed class ReconfigurationTests
         return c;
     }
 
-    private static int UnsettledAt(ConsistentCluster c, NodeId node) => c.Cluster.Observations.Where(o => o.Node == node)
+    private static int UnsettledAt(ConsistentCluster c, NodeId node) => c.Cluster.Observations
+        .Where(o => o.Node == node)
         .Select(static o => o.Observation).OfType<Observation.GroupsUnsettled>().Last().Count;
 
     private static void AssertValues(ConsistentCluster c, NodeId at) =>

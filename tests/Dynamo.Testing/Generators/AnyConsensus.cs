@@ -23,7 +23,8 @@ internal static class AnyConsensus
         r => new ConfigurationVote(Any.Id(r), Group(r), Ballot(r), MaybeConfiguration(r)),
         r => new ConfigurationVoteReply(
             Any.Id(r), (Vote)r.Below(3), new ConfigurationAcceptor(Ballot(r), Ballot(r), MaybeConfiguration(r))),
-        r => new RowsGet(Any.Id(r), Group(r), Configuration(r), r.Chance(0.5) ? Any.Key(r) : null, Any.Many(r, 3, Any.Key)),
+        r => new RowsGet(
+            Any.Id(r), Group(r), Configuration(r), r.Chance(0.5) ? Any.Key(r) : null, Any.Many(r, 3, Any.Key)),
         r => new RowsReply(Any.Id(r), Report(r), Any.Many(r, 3, Row), r.Chance(0.5)),
         r => new VoterProbe(Any.Id(r), r.Next()),
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),

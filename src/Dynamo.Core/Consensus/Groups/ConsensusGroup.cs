@@ -53,7 +53,8 @@ internal sealed class ConsensusGroup
     public bool IsServing => IsActive && Configuration.Epoch > 0;
 
     /// <summary>Whether the node serves in an up-to-date configuration, or rightly has no role.</summary>
-    public bool IsSettled => Role == GroupRole.None ? !Owners.Contains(_node.Self) : IsServing && !Reconfigurer.IsNeeded;
+    public bool IsSettled =>
+        Role == GroupRole.None ? !Owners.Contains(_node.Self) : IsServing && !Reconfigurer.IsNeeded;
 
     public GroupRows Rows { get; }
 

@@ -40,7 +40,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
             while (keys.Count < PageSize)
             {
                 var page = node.Store.ScanKeys(Partition, null, after, PageSize - keys.Count);
-                keys.AddRange(page.Select(static row => row.Key).TakeWhile(key => TypedBucket.IsOf(key.Bucket, prefix)));
+                keys.AddRange(page.Select(static row => row.Key).TakeWhile(k => TypedBucket.IsOf(k.Bucket, prefix)));
                 if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
             }
 

@@ -133,7 +133,8 @@ internal sealed record GroupState(
     public GroupState Adopt(GroupConfiguration next, Voter self)
     {
         // Rows from before the previous epoch are unusable: their tombstones may have been reaped without this node.
-        var isCurrent = !next.IsForced && Report.Role == GroupRole.Active && next.Epoch == Report.Configuration.Epoch + 1;
+        var isCurrent = !next.IsForced && Report.Role == GroupRole.Active
+            && next.Epoch == Report.Configuration.Epoch + 1;
         var role = next.Voters.Contains(self) ? (isCurrent ? GroupRole.Syncing : GroupRole.Clearing)
             : Report.Role != GroupRole.None || next.IsForced ? GroupRole.Retired
             : GroupRole.None;

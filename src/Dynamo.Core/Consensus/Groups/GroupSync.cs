@@ -20,7 +20,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         foreach (var reader in _readers) reader.WakeAt(Node.Now);
 
         // Only members are sources, but a forced configuration may reach a node that has joined since.
-        if (group.State.Report.IsSource && configuration.Sources.Contains(Node.Self)) OnSourceRead(isActiveVoter: false);
+        if (group.State.Report.IsSource && configuration.Sources.Contains(Node.Self))
+            OnSourceRead(isActiveVoter: false);
     }
 
     /// <summary>Retries sources soon that may have become available.</summary>

@@ -20,13 +20,14 @@ internal sealed class GroupTable : ConsensusTask
         _gauge = new GroupGauge(node, this);
     }
 
-    /// <summary>The reports of discarded rows that are not durably recorded yet. No read would find them again.</summary>
+    /// <summary>The discarded rows that are not durably recorded yet. No read would find them again.</summary>
     public List<RowDamaged> DamageReports { get; }
 
     /// <summary>Whether every group of every type is loaded.</summary>
     public bool IsLoaded { get; private set; }
 
-    public IEnumerable<ConsensusGroup> All => _byType.Values.SelectMany(static groups => groups).OfType<ConsensusGroup>();
+    public IEnumerable<ConsensusGroup> All =>
+        _byType.Values.SelectMany(static groups => groups).OfType<ConsensusGroup>();
 
     public ConsensusGroup? Find(GroupId id) =>
         _byType.TryGetValue(id.Type, out var groups) && id.Partition.Index < groups.Length
@@ -108,7 +109,11 @@ internal sealed class GroupTable : ConsensusTask
             if (!_byType.TryGetValue(type.Name, out var groups))
                 _byType.Add(type.Name, groups = new ConsensusGroup?[Node.View.Ring.PartitionCount]);
             for (var p = 0; p < groups.Length; p++)
-                if (groups[p] is null && (groups[p] = TryLoad(type, new PartitionId(p))) is { } group) loaded.Add(group);
+            {
+                if (groups[p] is not null) continue;
+                groups[p] = TryLoad(type, new PartitionId(p));
+                if (groups[p] is { } group) loaded.Add(group);
+            }
         }
 
         if (!IsLoaded) WakeAfter(RetryDelay);

@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>Executes an administrator's decision to restart the groups of a type that have lost their majority.</summary>
+/// <summary>Executes an administrator's decision to restart a type's groups that have lost their majority.</summary>
 /// <remarks>
 /// It surveys all members, forces a configuration on each lost group, and repeats the survey until every group serves.
 /// A forced configuration merges the rows of all members, so it loses only what none of them has.
@@ -26,7 +26,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
         List<NodeId> members = [.. Node.View.Peers.Append(Node.Self)];
         if (members.Where(member => !Node.IsReachable(member)).ToList() is [_, ..] unreachable)
         {
-            Finish(new NotReady($"A loss can be accepted only while every member is reachable, because any may hold "
+            Finish(new NotReady("A loss can be accepted only while every member is reachable, because any may hold "
                 + $"surviving data. Start or remove {string.Join(", ", unreachable)} first."));
         }
         else if (Node.Now >= _deadline)
@@ -51,7 +51,8 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
     {
         var partitions = Node.View.Ring.PartitionCount;
         var count = Math.Min(GroupSurvey.PageSize, partitions - _firstPartition);
-        if (response is not GroupSurveyReply reply || reply.Reports.Length != count || !_members.ContainsKey(from)) return;
+        if (response is not GroupSurveyReply reply || reply.Reports.Length != count) return;
+        if (!_members.ContainsKey(from)) return;
         _members[from] = reply;
         if (_members.ContainsValue(null)) return;
 
@@ -91,7 +92,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
 
         var canSync = roles.Contains(GroupRole.Active) || (latest.IsForced
             ? latest.Equals(_forced.GetValueOrDefault(partition))
-            : latest.Sources.Count(source => IsSource(reports.GetValueOrDefault(source), latest)) >= latest.SourcesNeeded);
+            : latest.Sources.Count(n => IsSource(reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded);
         if (canSync && roles.Count(static role => role != GroupRole.Resigned) >= latest.Majority)
         {
             _lostIn.Remove(partition);

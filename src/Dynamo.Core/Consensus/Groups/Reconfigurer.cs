@@ -9,7 +9,8 @@ namespace Dynamo.Core;
 ///                                         ^------ preempted, or timed out -----+
 /// </code>
 /// </remarks>
-internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, VoterDirectory voters) : ConsensusTask(node)
+internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, VoterDirectory voters)
+    : ConsensusTask(node)
 {
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
@@ -188,7 +189,8 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private int Rank()
     {
         var owners = group.Owners;
-        return Current.Voters.Where(voter => voters.IdOf(voter.Node) == voter.Id && !group.Peers.HasResigned(voter.Node))
+        return Current.Voters
+            .Where(voter => voters.IdOf(voter.Node) == voter.Id && !group.Peers.HasResigned(voter.Node))
             .OrderBy(voter => !owners.Contains(voter.Node)).TakeWhile(voter => voter.Node != Node.Self).Count();
     }
 }

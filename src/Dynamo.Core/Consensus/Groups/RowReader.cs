@@ -48,7 +48,8 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
         {
             IsWaiting = true;
             Node.Send(source, new RowsGet(NewRequest(), group.Id, group.Configuration, after, keys));
-            WakeAfter(Node.TimeoutFor(group.Configuration, keys.IsEmpty ? 0 : ExpectedBytes) * (1 + Math.Min(failures, 7)));
+            var timeout = Node.TimeoutFor(group.Configuration, keys.IsEmpty ? 0 : ExpectedBytes);
+            WakeAfter(timeout * (1 + Math.Min(failures, 7)));
         }
     }
 
@@ -57,8 +58,9 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
         ForgetRequest();
         (IsWaiting, DueAt) = (false, Instant.Never);
         Node.RowRequests.Exit(this);
-        if (reply?.Report.Configuration is { } later && later.Epoch > group.Configuration.Epoch) group.Learn(later);
-        else if (reply is { Report.OffersRows: true } && reply.Report.Configuration.Equals(group.Configuration)) OnRows(reply);
+        var theirs = reply?.Report.Configuration;
+        if (theirs?.Epoch > group.Configuration.Epoch) group.Learn(theirs);
+        else if (reply is { Report.OffersRows: true } && group.Configuration.Equals(theirs)) OnRows(reply);
         else OnFailure();
     }
 }

@@ -28,7 +28,8 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     protected override void Continue()
     {
         if (_sources.Count == 0)
-            foreach (var voter in Group.Configuration.Nodes.OrderBy(voter => voter != Node.Self)) _sources.Enqueue(voter);
+            foreach (var voter in Group.Configuration.Nodes.OrderBy(voter => voter != Node.Self))
+                _sources.Enqueue(voter);
 
         if (Node.MayStartBackgroundRound)
         {
@@ -50,7 +51,8 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
                 Group.Reaper.TrackIfNew(entry.Key, local);
 
                 // A tombstone for a missing row is left to the voter that still has it.
-                if (entry.Accepted > local.Accepted && (entry.HasValue || local.Exists)) Group.Proposer.Refresh(entry.Key);
+                if (entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
+                    Group.Proposer.Refresh(entry.Key);
             }
 
             if (!Group.IsServing) return;

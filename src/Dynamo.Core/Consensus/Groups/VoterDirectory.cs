@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
-/// <summary>The voter ids of the reachable peers, each of which is queried once per process and after an outage.</summary>
-/// <remarks>An id is taken only from the response to a new query, because a late message may carry a former one.</remarks>
+/// <summary>The voter ids of the reachable peers, which are queried after each restart or outage.</summary>
+/// <remarks>Only the response to a new query is trusted, because a late message may carry a former id.</remarks>
 /// <param name="node">The shared state.</param>
 /// <param name="onChanged">Called when a peer's id has become known.</param>
 /// <param name="onReturned">Called for a peer that has restarted or become reachable.</param>
@@ -35,7 +35,7 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
         Query(from, session);
     }
 
-    /// <summary>Queries a peer again if a new configuration has another id for it, since either may be outdated.</summary>
+    /// <summary>Queries a peer again if a new configuration has another id for it. Either may be outdated.</summary>
     public void Verify(Voter voter)
     {
         if (_peers.GetValueOrDefault(voter.Node) is { VoterId: { } id } probe && id != voter.Id && voter.Id != 0)

@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The last ballot of this node that a majority accepted, for each recently written key.</summary>
-/// <remarks>That majority has also promised the next ballot, so it needs no prepare. It may be used only once.</remarks>
+/// <remarks>That majority has also promised the next ballot, which may be used once without a prepare.</remarks>
 internal sealed class ChosenBallots
 {
     private const int GenerationSize = 32_768;
@@ -16,5 +16,6 @@ internal sealed class ChosenBallots
     }
 
     /// <summary>Removes and returns a key's ballot, or returns null if there is none.</summary>
-    public Ballot? Take(Key key) => _recent.Remove(key, out var ballot) || _older.Remove(key, out ballot) ? ballot : null;
+    public Ballot? Take(Key key) =>
+        _recent.Remove(key, out var ballot) || _older.Remove(key, out ballot) ? ballot : null;
 }

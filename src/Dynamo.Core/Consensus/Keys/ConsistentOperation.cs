@@ -32,7 +32,7 @@ internal enum OperationKind
     /// <summary>A read, which runs a Paxos round if the voters disagree.</summary>
     Read,
 
-    /// <summary>A read that is rejected if the voters disagree, so that it does not preempt the usual proposer.</summary>
+    /// <summary>A read that is rejected if the voters disagree, to avoid preempting the usual proposer.</summary>
     ReadIfAgreed,
 
     Write,
@@ -53,7 +53,7 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
     /// <summary>The versions that were sent in accepts for this write, any one of which may still be chosen.</summary>
     public List<Sibling>? Attempts { get; set; }
 
-    /// <summary>The response to send if the accept in flight succeeds, or null if it does not decide this one.</summary>
+    /// <summary>The response to send if the accept in flight succeeds, or null if that leaves it queued.</summary>
     public (CallStatus Status, Record Record)? Result { get; set; }
 
     public void Respond(ConsensusNode node, CallStatus status, Record? record = null)

@@ -90,7 +90,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         {
             BackOff();
         }
-        else if (!Node.ReachesMajority(group.Configuration) || group.Rows.Read(key, out _) is not { } row || !Begin(row))
+        else if (!Node.ReachesMajority(group.Configuration)
+            || group.Rows.Read(key, out _) is not { } row || !Begin(row))
         {
             Fail(CallStatus.NoQuorum, static _ => true);
             Finish();

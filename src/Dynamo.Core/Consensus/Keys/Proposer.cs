@@ -19,7 +19,8 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     /// <summary>Has the voters accept a key's current value again, or a tombstone if it has expired.</summary>
     public void Refresh(Key key)
     {
-        if (!IsBusyWith(key)) Enqueue(key, new PendingOperation(default, null, node.Now + node.Settings.RequestTimeout));
+        if (IsBusyWith(key)) return;
+        Enqueue(key, new PendingOperation(default, null, node.Now + node.Settings.RequestTimeout));
     }
 
     /// <summary>Queues an operation for a Paxos round.</summary>
