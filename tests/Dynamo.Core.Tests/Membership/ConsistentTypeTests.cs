@@ -129,8 +129,9 @@ public class ConsistentTypeTests
         _cluster.Kill(Third);
         Assert.IsType<NotFound>(_cluster.Get(First, Ann));
 
-        bool HoldsGroup() =>
-            Enumerable.Range(0, 8).Any(p => _cluster.Store(Third).Cell($"group/{p}/accounts") is { Length: > 0 });
+        bool HoldsGroup() => Enumerable.Range(0, 8).Any(p =>
+            _cluster.Store(Third).Cell($"group/{p}/accounts") is { } entry
+            && GroupState.Decode(entry.Span)!.Report.Role != GroupRole.None);
     }
 
     [Fact]
