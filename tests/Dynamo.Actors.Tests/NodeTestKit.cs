@@ -59,6 +59,7 @@ public abstract class NodeTestKit : TestKit
 
     private protected NodeActors Probes() => new(
         Peers: NewProbe(), ReplicaRouter: NewProbe(), Lister: NewProbe(), Coordinator: NewProbe(), Handoff: NewProbe(),
+        Consensus: ActorRefs.Nobody,
         Sync: NewProbe(), Rehoming: ActorRefs.Nobody, Reaper: ActorRefs.Nobody, ClusterJoin: NewProbe(),
         RemoteCluster: ActorRefs.Nobody, Watch: ActorRefs.Nobody, Ring: NewProbe());
 
