@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 /// <code>
 ///   a local row changes (LinkStandby) -----.
 ///   Merkle trees differ (LinkComparisons) -+--> keys (LinkSender) --> remote version metadata --> ForwardMerge
-///   the reaper finds a difference ---------'
+///   the remote cluster vetoes reaping -----'
 /// </code>
 /// A partition's first reachable owner is its sender. A node that becomes the sender compares the Merkle trees at once.
 /// The remote cluster does the same in the other direction. The worker itself exchanges cluster status with it.
@@ -86,10 +86,10 @@ internal sealed class LinkWorker
     {
         switch (message)
         {
-            case AbroadAsk ask:
+            case RemoteStatusGet ask:
                 if (_view is not null) effects.Send(from, StatusFor(ask, _view, now));
                 return true;
-            case AbroadIs status:
+            case RemoteStatusReply status:
                 OnStatus(from, status, now, effects);
                 break;
             case LinkKeys keys:
@@ -130,7 +130,7 @@ internal sealed class LinkWorker
             _pollAt = now + _settings.GossipEvery;
             if (now > _lastStatusAt + LinkPeers.SuspicionTime) SetRemoteCluster(null, effects);
             var target = _peers.Any(_random, now) ?? RemoteCluster.AnyNode(_link);
-            effects.Send(target, new AbroadAsk(NextId(), _peers.Remote?.RingDigest ?? 0, SettingsDigestOf(_view), now));
+            effects.Send(target, new RemoteStatusGet(NextId(), _peers.Remote?.RingDigest ?? 0, SettingsDigestOf(_view), now));
             _sender.RetryTimedOut(now);
         }
 
@@ -218,11 +218,11 @@ internal sealed class LinkWorker
         return _settingsDigest;
     }
 
-    private AbroadIs StatusFor(AbroadAsk ask, ClusterView view, Instant now)
+    private RemoteStatusReply StatusFor(RemoteStatusGet ask, ClusterView view, Instant now)
     {
         var rings = view.Rings;
         var digest = rings is null ? 0 : (rings.ReadsNext ? rings.Next! : rings.Settled).Digest;
-        return new AbroadIs(
+        return new RemoteStatusReply(
             ask.Id, digest, [.. view.Ring.Nodes], digest == ask.RingDigest ? [] : view.Ring.OwnerIndexes,
             [.. view.Ring.Nodes.ToArray().Where(node => !view.IsReachable(node))])
         {
@@ -235,7 +235,7 @@ internal sealed class LinkWorker
         };
     }
 
-    private void OnStatus(NodeId from, AbroadIs status, Instant now, Effects effects)
+    private void OnStatus(NodeId from, RemoteStatusReply status, Instant now, Effects effects)
     {
         if (_link is not { } link || _view is not { } view) return;
         if (!from.Name.StartsWith(RemoteCluster.AnyNode(link).Name, StringComparison.Ordinal)) return;
@@ -267,7 +267,7 @@ internal sealed class LinkWorker
         _barrier = null;
     }
 
-    private DynamoError? CheckClockSkew(AbroadIs status, Instant now)
+    private DynamoError? CheckClockSkew(RemoteStatusReply status, Instant now)
     {
         // The estimate can be off by half the round-trip time.
         var oneWay = (now - status.RequestedAt) / 2;
@@ -276,7 +276,7 @@ internal sealed class LinkWorker
             $"The clocks of the two clusters differ by {difference.TotalSeconds:F0} s; {_settings.MaxClockSkew.TotalSeconds:F0} s are allowed.");
     }
 
-    private static Ring? RingOf(ClusterLink link, AbroadIs status)
+    private static Ring? RingOf(ClusterLink link, RemoteStatusReply status)
     {
         if (status.Owners.IsEmpty || !PartitionId.IsValidCount(status.Owners.Length)) return null;
         if (status.Owners.Any(owner => owner >= status.Members.Length)) return null;
@@ -288,6 +288,6 @@ internal sealed class LinkWorker
     {
         var isSame = Equals(remote, _peers.Remote);
         _peers.Remote = remote;
-        if (!isSame) effects.Send(_self, new AbroadSeen(remote));
+        if (!isSame) effects.Send(_self, new RemoteStatusChanged(remote));
     }
 }

@@ -8,7 +8,7 @@ namespace Dynamo.Core;
 /// whatever the order of arrival. Folding cannot fail: a change that is invalid at its position is ignored. Members
 /// are computed eagerly and partition owners lazily (<see cref="RingVersion"/>).
 /// <code>
-///   bootstrap     commit 3 at a     commit 5 at a   commit 5 at b
+///   bootstrap     first commit      invalid commit  next commit
 ///   version 0 --> version 1 ------> (no effect) --> version 2
 /// </code>
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.8.1 and 6.2.
@@ -25,8 +25,8 @@ public sealed class MembershipFold
         Steps = steps;
     }
 
-    /// <summary>The nodes whose latest change is a leave or a replacement with handover.</summary>
-    /// <remarks>The history does not record when a handover ends. Until it does, the node may be removed.</remarks>
+    /// <summary>The nodes whose latest change is a leave, or a replacement in which they hand over their data.</summary>
+    /// <remarks>The history does not record when a handover ends, so it accepts the forced removal of any of them.</remarks>
     public IReadOnlyCollection<NodeId> Leavers => LeaversOf(Steps);
 
     /// <summary>The effect of each commit, in history order.</summary>

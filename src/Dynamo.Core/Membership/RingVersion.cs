@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>The ring that results from one effective commit.</summary>
+/// <summary>The ring that results from a membership commit that changed something.</summary>
 /// <remarks>
 /// The digest identifies a version; the number does not, because concurrent commits get the same number and a merge
 /// renumbers them. Owners are computed lazily from the nearest earlier ring that has them, so a node with a long

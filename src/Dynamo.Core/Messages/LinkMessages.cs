@@ -7,15 +7,15 @@ namespace Dynamo.Core;
 /// <param name="RingDigest">The digest of the remote ring that the sender already has, or 0.</param>
 /// <param name="SettingsDigest">The digest of the settings that must match (<see cref="Core.LinkCompatibility"/>).</param>
 /// <param name="SentAt">The time on the sender's clock.</param>
-internal sealed record AbroadAsk(RequestId Id, ulong RingDigest, ulong SettingsDigest, Instant SentAt) : Message;
+internal sealed record RemoteStatusGet(RequestId Id, ulong RingDigest, ulong SettingsDigest, Instant SentAt) : Message;
 
-/// <summary>The response to <see cref="AbroadAsk"/>: the sender's view of its own cluster.</summary>
+/// <summary>The response to <see cref="RemoteStatusGet"/>: the sender's view of its own cluster.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="RingDigest">The digest of the sender's current ring.</param>
 /// <param name="Members">The members, in order.</param>
 /// <param name="Owners">Each partition's owner as a member index. Empty if the requester already has this ring.</param>
 /// <param name="Unreachable">The members that the sender cannot reach.</param>
-internal sealed record AbroadIs(
+internal sealed record RemoteStatusReply(
     RequestId Id, ulong RingDigest, ImmutableArray<NodeId> Members, ImmutableArray<ushort> Owners, ImmutableArray<NodeId> Unreachable) : Message
 {
     /// <summary>Whether no membership change is in progress.</summary>
@@ -53,4 +53,4 @@ internal sealed record ForwardMerge(RequestId Id, Key Key, Record Record, Fence 
 }
 
 /// <summary>A node-local notification of the remote cluster's status, which is null if it is unreachable.</summary>
-internal sealed record AbroadSeen(RemoteCluster? Remote) : Message;
+internal sealed record RemoteStatusChanged(RemoteCluster? Remote) : Message;

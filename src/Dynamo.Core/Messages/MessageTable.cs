@@ -71,9 +71,9 @@ internal static class MessageTable
         // Cross-cluster replication.
         ForwardMerge => new(Tag.ForwardMerge, 5, To.Coordinator, Fenced | CrossesLinks),
         LinkKeys => new(Tag.LinkKeys, 5, To.Sync, CrossesLinks),
-        AbroadAsk => new(Tag.AbroadAsk, 5, To.Sync, CrossesLinks),
-        AbroadIs => new(Tag.AbroadIs, 5, To.Sync, CrossesLinks),
-        AbroadSeen => new(NodeLocal, 0, To.Membership),
+        RemoteStatusGet => new(Tag.RemoteStatusGet, 5, To.Sync, CrossesLinks),
+        RemoteStatusReply => new(Tag.RemoteStatusReply, 5, To.Sync, CrossesLinks),
+        RemoteStatusChanged => new(NodeLocal, 0, To.Membership),
 
         // Anti-entropy and dot leases.
         TreeGet m => new(Tag.TreeGet, 0, To.Replica, CrossesLinks, m.Partition),

@@ -10,13 +10,13 @@ public static partial class WireCodec
     {
         switch (message)
         {
-            case AbroadAsk m:
+            case RemoteStatusGet m:
                 Id(to, m.Id);
                 to.Fixed64(m.RingDigest);
                 to.Fixed64(m.SettingsDigest);
                 Time(to, m.SentAt);
                 break;
-            case AbroadIs m:
+            case RemoteStatusReply m:
                 Id(to, m.Id);
                 to.Fixed64(m.RingDigest);
                 Nodes(to, m.Members);
@@ -49,10 +49,10 @@ public static partial class WireCodec
     {
         switch (tag)
         {
-            case MessageTag.AbroadAsk:
-                return new AbroadAsk(Id(ref from), from.Fixed64(), from.Fixed64(), Time(ref from));
-            case MessageTag.AbroadIs:
-                return new AbroadIs(Id(ref from), from.Fixed64(), Nodes(ref from), Owners(ref from), Nodes(ref from))
+            case MessageTag.RemoteStatusGet:
+                return new RemoteStatusGet(Id(ref from), from.Fixed64(), from.Fixed64(), Time(ref from));
+            case MessageTag.RemoteStatusReply:
+                return new RemoteStatusReply(Id(ref from), from.Fixed64(), Nodes(ref from), Owners(ref from), Nodes(ref from))
                 {
                     IsSettled = from.Bool(),
                     Partitions = from.Count(PartitionId.MaxCount),

@@ -144,7 +144,7 @@ public static partial class WireCodec
             case IndexPage or IndexPageReply or OutlineGet or OutlineGetReply or IndexDoubt:
                 WriteIndex(to, message);
                 break;
-            case AbroadAsk or AbroadIs or LinkKeys or ForwardMerge:
+            case RemoteStatusGet or RemoteStatusReply or LinkKeys or ForwardMerge:
                 WriteLink(to, message);
                 break;
             case ChangesGet m:
@@ -278,7 +278,7 @@ public static partial class WireCodec
                 Id(ref from, out var isUnfilled), Keys(ref from), Partitions(ref from), OptionalKey(ref from), from.Bool()) { IsUnfilled = isUnfilled },
             MessageTag.IndexPage or MessageTag.IndexPageReply or MessageTag.OutlineGet or MessageTag.OutlineGetReply or MessageTag.IndexDoubt =>
                 ReadIndex((MessageTag)tag, ref from),
-            MessageTag.AbroadAsk or MessageTag.AbroadIs or MessageTag.LinkKeys or MessageTag.ForwardMerge => ReadLink((MessageTag)tag, ref from),
+            MessageTag.RemoteStatusGet or MessageTag.RemoteStatusReply or MessageTag.LinkKeys or MessageTag.ForwardMerge => ReadLink((MessageTag)tag, ref from),
             MessageTag.ForwardIncrement => new ForwardIncrement(
                 Id(ref from), from.Fixed64(), ReadIncrement(ref from), Span(ref from)),
             MessageTag.ChangesGet => ReadChangesGet(ref from),

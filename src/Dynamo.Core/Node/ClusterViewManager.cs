@@ -106,7 +106,7 @@ internal sealed class ClusterViewManager : INodeMachine
     {
         switch (message.Describe().Destination)
         {
-            case MessageRoom.Membership when message is AbroadSeen seen:
+            case MessageRoom.Membership when message is RemoteStatusChanged seen:
                 (_remoteCluster, _revision) = (seen.Remote, -1);
                 break;
             case MessageRoom.Membership when message is DurabilityReply reply:

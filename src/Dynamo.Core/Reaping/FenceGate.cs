@@ -24,9 +24,9 @@ internal interface IFencedWrite
 ///   ------|-------------------------|-------------------------|------>  this node's fence
 ///         7: 6 and 7 pass           8: 7 and 8 pass           9: 7 is rejected from now on
 /// </code>
-/// A message can be delayed indefinitely, but its token is no newer than the fence was when it was sent. Two advances
-/// later it is certain to be rejected. This also covers forwarded puts, where a late duplicate would write an old value
-/// again. A rejection is equivalent to a lost message. Tokens belong to one process, so a restart also rejects
+/// A write that arrives after its key's tombstone was reaped would resurrect the value. A message can be delayed
+/// indefinitely, but its token is no newer than the fence was when it was sent, so two advances later it is certain to
+/// be rejected. A rejection is equivalent to a lost message. Tokens belong to one process, so a restart also rejects
 /// everything that was sent before it.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]

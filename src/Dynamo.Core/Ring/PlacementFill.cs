@@ -43,7 +43,8 @@ internal static class PlacementFill
         return owners;
     }
 
-    /// <summary>Returns whether a group is dense: it owns over a third of its cap, which limits the choices.</summary>
+    /// <summary>Returns whether any group is dense: it owns over a third of the most partitions that it could.</summary>
+    /// <remarks>Few positions keep a dense group's partitions far enough apart, so it is placed first.</remarks>
     public static bool HasDense(PlacementProblem problem, int[] targets) =>
         problem.ConflictDistance > 0 && problem.SumByGroup(targets).Max() * 3L > problem.Cap;
 

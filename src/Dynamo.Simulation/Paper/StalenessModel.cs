@@ -10,7 +10,8 @@ namespace Dynamo.Simulation;
 ///     response at T, when the coordinator first knows of a durable copy.
 /// get, R = 1, at time T + t: all three owners are queried, the local one without delay. The request arrives at
 ///     T + t + R(i). Before W(i) the response is stale and is sent at once. Afterwards it is the new version and is
-///     sent once that is durable, with the next sync if one is in flight. It takes S(i).
+///     sent once that is durable. A read that arrives during the write's sync queues a write barrier, which
+///     completes with the following sync. The response takes S(i).
 /// </code>
 /// The read is consistent if the first response is. In Bailis's model the coordinator is not a replica; here one owner
 /// is never stale, and syncs delay fresh responses.
@@ -64,7 +65,7 @@ internal sealed class StalenessModel
         return high;
     }
 
-    // One owner's latencies. NextSync is the additional sync that a fresh response may have to wait for.
+    // One owner's latencies. NextSync is the duration of the sync that completes a read's write barrier.
     private readonly record struct OwnerLatencies(long Write, long Sync, long NextSync, long Acknowledgement, long Read, long Response);
 
     private readonly record struct Trial(OwnerLatencies[] Owners)

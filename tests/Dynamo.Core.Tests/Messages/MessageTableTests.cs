@@ -46,8 +46,8 @@ public sealed class MessageTableTests
 
     [Fact]
     public void Exactly_these_messages_cross_links() => Assert.Equal(
-        "AbroadAsk AbroadIs FenceIs ForwardMerge ForwardReply LeafGet LeafGetReply LinkKeys OutlineGet OutlineGetReply "
-        + "ReapAsk ReapRemove ReapReply ReapedIs TreeGet TreeGetReply",
+        "FenceIs ForwardMerge ForwardReply LeafGet LeafGetReply LinkKeys OutlineGet OutlineGetReply "
+        + "ReapAsk ReapRemove ReapReply ReapedIs RemoteStatusGet RemoteStatusReply TreeGet TreeGetReply",
         NamesWith(MessageTraits.CrossesLinks));
 
     [Fact]

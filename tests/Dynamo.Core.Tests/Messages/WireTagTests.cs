@@ -12,7 +12,7 @@ public class WireTagTests
         typeof(RowsChanged),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
-        typeof(AbroadSeen), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
+        typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
     ];
 
     [Fact]
@@ -49,7 +49,7 @@ public class WireTagTests
             + "TreeGet=20 TreeGetReply=21 LeafGet=22 LeafGetReply=23 TreeDoubt=24 ReapAsk=25 ReapReply=26 "
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
-            + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 AbroadAsk=52 AbroadIs=53 LinkKeys=54 ForwardMerge=55"
+            + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 RemoteStatusGet=52 RemoteStatusReply=53 LinkKeys=54 ForwardMerge=55"
             + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
             + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
@@ -95,7 +95,7 @@ public class WireTagTests
             new StoreFilled(),
             new RequestsEnded(1),
             new DropRows(default),
-            new AbroadSeen(null),
+            new RemoteStatusChanged(null),
             new AcceptLoss(default, "t", default),
             new RowDamaged(default, null),
             new VoterRestarted(default),

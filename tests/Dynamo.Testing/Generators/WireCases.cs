@@ -67,8 +67,8 @@ internal static class WireCases
         r => new ChangesGetReply(
             Any.Key(r).Bucket, new LogPosition(r.Next(), r.Next()), new LogPosition(r.Next(), r.Next()),
             Any.Many(r, 5, Name), r.Chance(0.5)),
-        r => new AbroadAsk(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
-        r => new AbroadIs(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
+        r => new RemoteStatusGet(Any.Id(r), r.Next(), r.Next(), new Instant(r.Below(1 << 30))),
+        r => new RemoteStatusReply(Any.Id(r), r.Next(), Any.Many(r, 5, Any.Node), Any.Many(r, 16, static x => (ushort)x.Below(5)), Any.Many(r, 3, Any.Node))
         {
             IsSettled = r.Chance(0.5), Partitions = r.Below(64), Properties = r.Chance(0.3) ? Properties(r) : null, ContextKeys = Any.Bytes(r, r.Below(40)),
             RequestedAt = new Instant(r.Below(1 << 30)), RespondedAt = new Instant(r.Below(1 << 30)),
