@@ -23,6 +23,9 @@ internal sealed class AsyncRequestTracker
     private readonly ConcurrentDictionary<AsyncRequest, byte> _open = new();
     private volatile bool _closed;
 
+    /// <summary>Whether the actor has stopped.</summary>
+    public bool IsClosed => _closed;
+
     /// <summary>Sends a request to the actor. The returned task always completes.</summary>
     public Task<Outcome> Send(AsyncRequest asyncRequest, IActorRef actor)
     {

@@ -116,6 +116,12 @@ internal sealed partial class ClientActor : UntypedActor
             case DynamoCommand command:
                 OnCommand(command, now);
                 break;
+            case WatchBucket watch:
+                OnWatch(watch);
+                break;
+            case UnwatchBucket unwatch:
+                OnUnwatch(unwatch);
+                break;
             case CompletedByFallback completed:
                 StartNext(completed.Pending);
                 break;

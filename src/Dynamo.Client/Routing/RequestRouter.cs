@@ -73,7 +73,7 @@ internal sealed partial class RequestRouter
     }
 
     /// <summary>Accepts a request, which ends in exactly one <see cref="RouterEffect.Done"/> or FallBack.</summary>
-    /// <param name="request">A get, put, delete, increment, listing step or index query page.</param>
+    /// <param name="request">A get, put, delete, increment, listing step, index query page or watch poll.</param>
     /// <param name="caller">An opaque value that is returned with the outcome.</param>
     /// <param name="now">The current time.</param>
     /// <param name="effects">Receives the effects.</param>
@@ -91,6 +91,7 @@ internal sealed partial class RequestRouter
             IncrementRequest increment => (increment.Key, increment.Options.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
+            WatchRequest watch => (KeyOf(watch.Bucket), watch.Wait + WatchRequest.StartTimeout + _settings.Timeout),
             _ => throw new ArgumentException($"A client cannot send a {request.GetType().Name}.", nameof(request)),
         };
         var timeout = left ?? requestedTimeout ?? _settings.Timeout;
@@ -273,6 +274,7 @@ internal sealed partial class RequestRouter
             ConsistentWriteRequest => ("consistent buckets", ConsistentType.Level),
             FindRequest { Range.IsDescending: true } => ("descending index queries", FindRequest.DescendingLevel),
             FindRequest => ("secondary indexes", FindRequest.Level),
+            WatchRequest => ("watches", WatchRequest.Level),
             _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("bucket types", BucketTypes.Level),
             PutRequest { Options.Ttl: not null } => ("TTLs", Expiry.Level),
             ReadListing => ("listing from a client", ReadListing.Level),
@@ -321,7 +323,7 @@ internal sealed partial class RequestRouter
         else if (unresponsiveFor >= _settings.NodeTimeout / 2) Ping(attempt.Node, now, effects);
 
         // A get is cheap to repeat, so it is timed from when it was sent, as is a request on a closed connection.
-        // Writes and index queries keep waiting for as long as their node sends any messages.
+        // Writes, index queries and watches keep waiting for as long as their node sends any messages.
         var waited = routed.Request is GetRequest || attempt.IsLost ? now - attempt.Sent : unresponsiveFor;
         if (unresponsiveFor >= _settings.Timeout && IsPinnedToNode(routed.Request))
         {
@@ -364,6 +366,8 @@ internal sealed partial class RequestRouter
     // An index query involves all nodes, so any of them can coordinate it.
     private NodeId ChooseFirstNode(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
     {
+        // A bucket's polls all start at the head of one preference list, so that only one node follows its logs.
+        if (routed.Request is WatchRequest) return default;
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
             ? _nodes!.NextHealthy(ref _roundRobinCursor)
             : _nodes!.ChooseOwner(list[..Math.Min(list.Length, ReplicationFactorOf(routed.Key.Bucket))], now);
@@ -407,7 +411,7 @@ internal sealed partial class RequestRouter
             ConsistentWriteRequest => new TimedOut(QuorumKind.PW, (n / 2) + 1, 0, routed.MayHaveExecuted),
             ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
-            FindRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),
+            FindRequest or WatchRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),
             _ => new TimedOut(QuorumKind.W, 1, 0, routed.MayHaveExecuted),
         };
     }

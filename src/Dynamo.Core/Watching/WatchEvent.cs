@@ -1,6 +1,8 @@
 using System.Text;
+using Dynamo.Core;
 
-namespace Dynamo.Core;
+// Applications import only this namespace. The type is defined here because the simulator consumes it too.
+namespace Dynamo.Client;
 
 /// <summary>An event from a watch on a bucket.</summary>
 /// <remarks>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Dynamo.Client;
 
 namespace Dynamo.Core;
 

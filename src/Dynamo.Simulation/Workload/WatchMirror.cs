@@ -1,4 +1,5 @@
 using System.Text;
+using Dynamo.Client;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
