@@ -107,6 +107,10 @@ internal sealed class ConsensusNode
     public TimeSpan TimeoutFor(GroupConfiguration configuration, long bytes = 0) =>
         Settings.TimeoutFor(bytes) + RoundTripTo(configuration);
 
+    /// <summary>Returns the factor for a timeout after some failed attempts: linear at first, then doubling.</summary>
+    /// <remarks>A new attempt ignores earlier responses, so with a fixed timeout a slow disk would fail all.</remarks>
+    public static int TimeoutFactor(int failures) => failures < 8 ? 1 + failures : 8 << Math.Min(failures - 7, 4);
+
     /// <summary>Returns the time after which a voter counts as slow, if there is an alternative to waiting.</summary>
     public TimeSpan HedgeDelay(GroupConfiguration configuration) =>
         (Settings.ReplicaTimeout / 10) + RoundTripTo(configuration);

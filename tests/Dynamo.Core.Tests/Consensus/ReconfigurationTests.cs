@@ -68,6 +68,27 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void A_configuration_is_chosen_even_if_every_vote_takes_far_longer_than_the_replica_timeout()
+    {
+        var c = new ConsistentCluster();
+        var delayed = new Queue<(Instant At, NodeId From, NodeId To, Message Message)>();
+        c.Cluster.Wire = (from, to, message) =>
+        {
+            if (message is ConfigurationVoteReply) delayed.Enqueue((c.Cluster.Now, from, to, message));
+            return message is not ConfigurationVoteReply && (message is not ConfigurationVote || from == c.Owners[0]);
+        };
+        c.Restart(c.Owners[2], wipe: true);
+
+        for (var seconds = 0; c.ReportAt(c.Owners[0], c.Cluster.Ring.PartitionOf(Alice))!.Configuration.Epoch == 1;)
+        {
+            Assert.True(++seconds < 180, "No configuration was chosen.");
+            c.Run(1);
+            while (delayed.TryPeek(out var next) && c.Cluster.Now - next.At > TimeSpan.FromSeconds(5))
+                c.Cluster.DeliverAsSent(next.From, next.To, delayed.Dequeue().Message);
+        }
+    }
+
+    [Fact]
     public void A_wiped_node_does_not_form_a_majority_with_a_stale_one()
     {
         var c = WithStaleThirdOwner();

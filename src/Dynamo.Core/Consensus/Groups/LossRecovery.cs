@@ -17,6 +17,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
     private readonly Dictionary<int, GroupConfiguration> _forced = [];
     private int _firstPartition;
     private int _notServing;
+    private int _timeouts;
 
     public static NotReady NotLoaded(NodeId self) =>
         new($"{self} cannot read the state of its consistent types at present. Try another node.");
@@ -35,6 +36,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
         }
         else
         {
+            if (_members.ContainsValue(null)) _timeouts++;
             _members.Clear();
             var survey = new GroupSurvey(NewRequest(), new GroupId(type.Name, new PartitionId(_firstPartition)));
             foreach (var member in members)
@@ -43,7 +45,8 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
                 Node.Send(member, survey);
             }
 
-            WakeAt(Instant.Min(_deadline, Node.Now + (Node.Settings.ReplicaTimeout * 4)));
+            var timeout = Node.Settings.ReplicaTimeout * 4 * ConsensusNode.TimeoutFactor(_timeouts);
+            WakeAt(Instant.Min(_deadline, Node.Now + timeout));
         }
     }
 

@@ -127,7 +127,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
 
     private void Send(Phase phase, GroupConfiguration? value)
     {
-        Enter(phase, Node.TimeoutFor(Current) * (1 + Math.Min(_failures, 7)));
+        Enter(phase, Node.TimeoutFor(Current) * ConsensusNode.TimeoutFactor(_failures));
         _votes = Node.Broadcast(Current, new ConfigurationVote(NewRequest(), group.Id, _ballot, value));
     }
 

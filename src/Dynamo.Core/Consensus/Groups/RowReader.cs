@@ -49,7 +49,7 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
             IsWaiting = true;
             Node.Send(source, new RowsGet(NewRequest(), group.Id, group.Configuration, after, keys));
             var timeout = Node.TimeoutFor(group.Configuration, keys.IsEmpty ? 0 : ExpectedBytes);
-            WakeAfter(timeout * (1 + Math.Min(failures, 7)));
+            WakeAfter(timeout * ConsensusNode.TimeoutFactor(failures));
         }
     }
 

@@ -130,7 +130,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         _votes = Node.Broadcast(group.Configuration, message);
         var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize);
-        Enter(phase, timeout * (1 << Math.Min(_timeouts, 3)));
+        Enter(phase, timeout * (1 << Math.Min(_timeouts, 7)));
     }
 
     private void OnChosen()

@@ -16,6 +16,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
     private bool _hasOverflowed;
+    private int _timeouts;
 
     private bool Reaps => Node.Settings.ReapEvery > TimeSpan.Zero;
 
@@ -65,6 +66,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     public override void OnTimer()
     {
         ForgetRequest();
+        _timeouts = _batch.IsEmpty ? 0 : _timeouts + 1;
         _batch = CollectDue(out var nextDue);
         if (!group.IsServing) return;
         if (_batch.IsEmpty)
@@ -77,7 +79,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         _vetoed.Clear();
         var check = new TombstoneCheck(NewRequest(), group.Id, group.Configuration.Epoch, _batch);
         _responses = Node.Broadcast(group.Configuration, check);
-        WakeAfter(Interval + Node.TimeoutFor(group.Configuration));
+        WakeAfter(Interval + (Node.TimeoutFor(group.Configuration) * ConsensusNode.TimeoutFactor(_timeouts)));
     }
 
     public override void OnResponse(NodeId from, Message response)
