@@ -13,7 +13,8 @@ internal static class ClientBench
 {
     public const string Usage = "client-bench --contacts HOST:PORT,... [--fallback HOST:PORT,...] [--http URL] [--bucket bench] [--host 127.0.0.1] "
         + "[--coordinate-gets true] [--routing Owners|AnyNode] [--elements 0: sets of so many are read instead of values] "
-        + "[--beside SET: keys in its partition alone] [--extra nothing|metadata|index: what values have beside their bytes]";
+        + "[--beside SET: keys in its partition alone] [--extra nothing|metadata|index: what values have beside their bytes] "
+        + "[--session true: runs a load for each line of input]";
 
     public static async Task<int> Run(Arguments arguments)
     {
@@ -37,14 +38,21 @@ internal static class ClientBench
         var (keys, values) = (BenchKeys.Read(arguments, bucket), BenchValues.Read(arguments));
         if (keys.Elements > 0 && plan.Loads) await keys.Fill(client, plan.Keys);
         if (keys.Elements > 0) plan = plan with { Loads = false };
+        if (arguments.Text("--session", "false") == "true")
+            return await Session.Serve(options => Drive(system, client.Actor, LoadPlan.Read(options), keys, values));
+        Console.WriteLine((await Drive(system, client.Actor, plan, keys, values)).ToJson());
+        return 0;
+    }
+
+    private static Task<LoadReport> Drive(
+        ActorSystem system, IActorRef client, LoadPlan plan, BenchKeys keys, BenchValues values)
+    {
         var done = new TaskCompletionSource<LoadReport>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var actor = client.Actor;
-        var driver = Props.Create(() => new Driver(plan, done, actor, keys, values));
+        var driver = Props.Create(() => new Driver(plan, done, client, keys, values));
         // An open loop measures latency, so it should take as little CPU from the nodes as possible. A closed loop uses
         // Akka's default dispatcher, like the baselines that it is compared with.
         system.ActorOf(plan.Rate > 0 ? driver.WithDispatcher(ClientProtocol.Dispatcher) : driver);
-        Console.WriteLine((await done.Task).ToJson());
-        return 0;
+        return done.Task;
     }
 
     private static async Task DisableSiblings(string node, string bucket)

@@ -1,16 +1,21 @@
 using Dynamo.Actors.Benchmarks;
+using Dynamo.Actors.Benchmarks.Consistent;
 using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
 using Dynamo.Actors.Benchmarks.Load;
+using Dynamo.Actors.Benchmarks.Watching;
 
 // Akka.NET programs that the bench and chaos tools start as child processes:
 //   client-load   clients that get, put and delete through Dynamo.Client, and write the history of it to standard output
 //   client-bench  a measured load through Dynamo.Client
+//   consistent    a session of compare-and-set and linearizable reads, on Dynamo or on etcd
+//   watch         a session of loads on a watched bucket
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
 //   skeleton, ping-pong, ddata
 //                 the baselines: nodes, which print "ready" and run until their input ends, and with
 //                 --role client the same measured load on them
 // A measured load prints "measuring" when its warm-up ends, and ends with one line of JSON.
+// A session runs one measured load for each line of options on its standard input.
 try
 {
     var arguments = new Arguments(args);
@@ -20,6 +25,10 @@ try
             return await ClientLoad.Run(arguments);
         case "client-bench":
             return await ClientBench.Run(arguments);
+        case "consistent":
+            return await ConsistentBench.Run(arguments);
+        case "watch":
+            return await WatchBench.Run(arguments);
         case "data-types":
             return await DataTypesBench.Run(arguments);
         case "skeleton":
@@ -38,6 +47,8 @@ catch (UsageException wrong)
         {wrong.Message}
           client-load {ClientLoad.Usage}
           {ClientBench.Usage}
+          {ConsistentBench.Usage}
+          {WatchBench.Usage}
           {DataTypesBench.Usage}
           {SkeletonNode.Usage}
           {PingPong.Usage}

@@ -24,14 +24,13 @@ internal sealed class BenchCommand : RootCommand
         Optional scenarios (select with --only):
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
-        etcd is not a baseline: its HTTP gateway would distort the results, and a gRPC client would add dependencies.
-
         A prefix selects a group: "sizes" runs every "sizes-*" scenario.
 
         Examples:
           ./build.sh bench --quick                                one short round, to see that everything runs
           ./build.sh bench --only skeleton,memory,durable         the scenarios behind the throughput goals
           ./build.sh bench --only latency,kill,idle --out FILE
+          ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
           sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
@@ -46,6 +45,19 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string?> _only = new("--only") { Description = "Comma-separated scenarios to run.", HelpName = "LIST" };
     private readonly Option<int?> _seconds = new("--seconds") { Description = "Seconds to measure each load: 1 to 600.", HelpName = "N" };
+    private readonly Option<int?> _warmUp = new("--warm-up")
+    {
+        Description = "Unmeasured load before measuring: 1 to 600. Default: 60, or 1 with --quick.",
+        HelpName = "SECONDS",
+    };
+
+    private readonly Option<int?> _turns = new("--turns")
+    {
+        Description = "Measurements of each subject per round in consistent, watch and compare: 1 to 1000. "
+            + "Default: 6, or 1 with --quick.",
+        HelpName = "N",
+    };
+
     private readonly Option<int?> _rest = new("--rest")
     {
         Description = "Disk idle time before latency comparisons: 0 to 3600. Default: 180, or 10 with --quick.", HelpName = "SECONDS",
@@ -58,9 +70,10 @@ internal sealed class BenchCommand : RootCommand
         Description = "A directory on the disk to measure. Default: artifacts/bench.", HelpName = "FOLDER",
     };
 
-    private readonly Option<string?> _beside = new("--beside")
+    private readonly Option<string[]> _beside = new("--beside")
     {
-        Description = "Also measure this Dynamo.Node.dll of another version in each round.", HelpName = "FILE",
+        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with --only compare.",
+        HelpName = "FILE",
     };
 
     private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _load = new("--load-program") { Hidden = true };
@@ -69,7 +82,11 @@ internal sealed class BenchCommand : RootCommand
     public BenchCommand()
         : base("Measures Dynamo side by side with its baselines.")
     {
-        foreach (var option in (Option[])[_rounds, _quick, _only, _seconds, _rest, _json, _out, _data, _beside, _node, _load, _tool]) Add(option);
+        Option[] options =
+        [
+            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside, _node, _load, _tool,
+        ];
+        foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -87,6 +104,17 @@ internal sealed class BenchCommand : RootCommand
         return [.. Scenario.All.Where(s => names.Any(s.Matches))];
     }
 
+    private static string? CheckOtherBuilds(string[] builds, IReadOnlyList<Scenario> scenarios)
+    {
+        if (builds.FirstOrDefault(static build => !File.Exists(build)) is { } missing)
+            return $"{missing} does not exist; --beside requires the Dynamo.Node.dll of a build.";
+        if (builds.Length == 0 && scenarios.Any(static s => s.ComparesBuilds))
+            return "The compare scenario requires --beside with the Dynamo.Node.dll of another build.";
+        return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
+            ? "--beside can be repeated only with --only compare."
+            : null;
+    }
+
     private static string Describe(IEnumerable<Scenario> scenarios) =>
         string.Join('\n', scenarios.Select(static s => $"  {s.Name,-12} {s.Description}"));
 
@@ -97,12 +125,16 @@ internal sealed class BenchCommand : RootCommand
         var (rounds, seconds) = (parse.GetValue(_rounds) ?? (isQuick ? 1 : 5), parse.GetValue(_seconds) ?? (isQuick ? 3 : 8));
         if (rounds is < 1 or > 100) error = "--rounds must be 1 to 100.";
         if (seconds is < 1 or > 600) error = "--seconds must be 1 to 600.";
+        var warmUp = parse.GetValue(_warmUp) ?? (isQuick ? 1 : 60);
+        if (warmUp is < 1 or > 600) error = "--warm-up must be 1 to 600.";
+        var turns = parse.GetValue(_turns) ?? (isQuick ? 1 : 6);
+        if (turns is < 1 or > 1000) error = "--turns must be 1 to 1000.";
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
         if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
-        var beside = parse.GetValue(_beside) is { } other ? Path.GetFullPath(other) : null;
-        if (beside is not null && !File.Exists(beside)) error = $"{beside} does not exist; --beside requires the Dynamo.Node.dll of a build.";
+        string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
+        error ??= CheckOtherBuilds(otherBuilds, scenarios);
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -118,7 +150,9 @@ internal sealed class BenchCommand : RootCommand
             Logs = Directory.CreateDirectory(Path.Combine(folder, "logs")).FullName,
             Seconds = seconds,
             // Tiered JIT recompiles hot code; without a warm-up the benchmark would measure the compiler.
-            WarmUp = isQuick ? 1 : 60,
+            WarmUp = warmUp,
+            Turns = turns,
+            OtherBuilds = otherBuilds,
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),
@@ -132,7 +166,7 @@ internal sealed class BenchCommand : RootCommand
         var isJson = parse.GetValue(_json);
         try
         {
-            var report = await new BenchRun(env, scenarios, rounds, beside, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
+            var report = await new BenchRun(env, scenarios, rounds, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
             if (isJson) Console.WriteLine(report.ToJson());
             else foreach (var line in report.Describe()) Console.WriteLine(line);

@@ -23,6 +23,12 @@ internal sealed record BenchEnvironment
     /// <summary>The warm-up time of each load, in seconds.</summary>
     public required int WarmUp { get; init; }
 
+    /// <summary>The number of measurements of each subject in scenarios that alternate between subjects.</summary>
+    public required int Turns { get; init; }
+
+    /// <summary>The paths of the Dynamo.Node.dll of the builds to compare with.</summary>
+    public required IReadOnlyList<string> OtherBuilds { get; init; }
+
     /// <summary>The measurement time of fixed-rate scenarios, in seconds.</summary>
     public required int LongSeconds { get; init; }
 
@@ -46,6 +52,13 @@ internal sealed record BenchEnvironment
 
     /// <summary>The path of the <c>dotnet</c> executable.</summary>
     public string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";
+
+    /// <summary>Returns settings with separate data and log directories, for one of several clusters.</summary>
+    public BenchEnvironment Within(string name) => this with
+    {
+        Data = Path.Combine(Data, name),
+        Logs = Directory.CreateDirectory(Path.Combine(Logs, name)).FullName,
+    };
 
     /// <summary>Returns an empty data directory.</summary>
     public string EmptyFolder()

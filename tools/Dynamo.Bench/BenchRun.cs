@@ -9,9 +9,8 @@ namespace Dynamo.Bench;
 /// <param name="env">The run's settings.</param>
 /// <param name="scenarios">The scenarios of each round.</param>
 /// <param name="rounds">The number of rounds.</param>
-/// <param name="beside">The node DLL of another version to compare with, or null.</param>
 /// <param name="log">Receives progress messages.</param>
-internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> scenarios, int rounds, string? beside, Action<string> log)
+internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> scenarios, int rounds, Action<string> log)
 {
     private readonly List<string> _failures = [];
 
@@ -19,7 +18,8 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
     public async Task<BenchReport> Run(CancellationToken cancel)
     {
         List<(BenchEnvironment Place, string Prefix)> versions = [(env, "")];
-        if (beside is not null) versions.Add((env with { Programs = env.Programs with { Node = beside } }, Comparison.Beside));
+        if (env.OtherBuilds is [var beside])
+            versions.Add((env with { Programs = env.Programs with { Node = beside } }, Comparison.Beside));
         List<IReadOnlyList<Sample>> measured = [];
         for (var round = 1; round <= rounds; round++)
         {
@@ -32,7 +32,8 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
                     continue;
                 }
 
-                foreach (var (at, prefix) in versions) await Measure(scenario, at, prefix, round, samples, cancel);
+                foreach (var (at, prefix) in scenario.ComparesBuilds ? [(env, "")] : versions)
+                    await Measure(scenario, at, prefix, round, samples, cancel);
             }
 
             // Alternate the order, because the first version affects the machine's state for the second.
@@ -41,8 +42,8 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
         }
 
         if (Directory.Exists(env.Data)) Directory.Delete(env.Data, recursive: true);
-        IEnumerable<Comparison> comparisons = beside is null ? Scenario.Comparisons
-            : [.. Scenario.Comparisons, .. Comparison.OfVersions(measured)];
+        List<Comparison> comparisons = [.. Scenario.Comparisons, .. CompareScenario.Comparisons(env.OtherBuilds.Count)];
+        if (versions.Count > 1) comparisons.AddRange(Comparison.OfVersions(measured));
         return BenchReport.Of(measured, comparisons, Scenario.Limits, _failures);
     }
 

@@ -65,6 +65,14 @@ internal sealed class ChildProcess : IAsyncDisposable
         string name, BenchEnvironment env, IReadOnlyList<string> command, bool isQuiet = false, (string Name, string Value)? variable = null) => new(
         name, env, command[0].EndsWith(".dll", StringComparison.OrdinalIgnoreCase) ? [env.Host, .. command] : command, isQuiet, variable);
 
+    /// <summary>Returns whether a program is on the PATH.</summary>
+    public static bool IsOnPath(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
+        .Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, program)));
+
+    /// <summary>Writes a line to the process's standard input.</summary>
+    /// <exception cref="BenchException">The process has exited.</exception>
+    public Task Send(string line) => HasCrashed ? throw Lost() : _process.StandardInput.WriteLineAsync(line);
+
     /// <summary>Waits for the next output line that matches a predicate.</summary>
     /// <exception cref="BenchException">The process exited or the timeout elapsed.</exception>
     public async Task<string> Line(Func<string, bool> isWanted, TimeSpan timeout, CancellationToken cancel)

@@ -38,7 +38,7 @@ internal sealed partial class LinkedBenchCluster : IAsyncDisposable
     /// <summary>Starts the nodes in the testbed slice with the zero-based index <paramref name="number"/>.</summary>
     public static async Task<LinkedBenchCluster> Start(string name, BenchEnvironment env, NamespaceTestbed bed, int number, CancellationToken cancel)
     {
-        var own = env with { Data = Path.Combine(env.Data, name), Logs = Directory.CreateDirectory(Path.Combine(env.Logs, name)).FullName };
+        var own = env.Within(name);
         var seats = new TestbedSlice(bed, number * NamespaceCount, Nodes);
         return new LinkedBenchCluster(name, own, seats, await NodeFleet.Start(own, Nodes, "sqlite", cancel, bed: seats, name: name));
     }

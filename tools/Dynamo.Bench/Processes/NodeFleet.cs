@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
@@ -176,6 +177,16 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
             throw new BenchException($"POST {path} returned {(int)answer.StatusCode}: {(await answer.Content.ReadAsStringAsync(cancel)).Trim()}");
     }
 
+    /// <summary>Creates a bucket type with the given JSON properties.</summary>
+    /// <exception cref="BenchException">The node rejected the request.</exception>
+    public Task CreateBucketType(string type, string properties, CancellationToken cancel) => Configure(
+        HttpMethod.Post, "/admin/types/create", $$"""{"type":"{{type}}","props":{{properties}}}""", cancel);
+
+    /// <summary>Sets the given JSON properties on a bucket.</summary>
+    /// <exception cref="BenchException">The node rejected the request.</exception>
+    public Task SetBucketProperties(string bucket, string properties, CancellationToken cancel) =>
+        Configure(HttpMethod.Put, $"/buckets/{bucket}/props", $$"""{"props":{{properties}}}""", cancel);
+
     /// <summary>Stops all nodes gracefully and returns the total size of their data in bytes.</summary>
     public async Task<long> Stop()
     {
@@ -190,6 +201,20 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         _http.Dispose();
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
     }
+
+    // A new cluster responds with 503 until its members have agreed on the protocol level.
+    private Task Configure(HttpMethod method, string path, string json, CancellationToken cancel) => Until(
+        async () =>
+        {
+            using var request = new HttpRequestMessage(method, new Uri(UrlOf(0) + path));
+            request.Content = new StringContent(json, System.Text.Encoding.UTF8, "application/json");
+            using var response = await _http.SendAsync(request, cancel);
+            if (response.IsSuccessStatusCode) return true;
+            if (response.StatusCode == HttpStatusCode.ServiceUnavailable) return false;
+            var message = (await response.Content.ReadAsStringAsync(cancel)).Trim();
+            throw new BenchException($"{method} {path} returned {(int)response.StatusCode}: {message}");
+        },
+        $"{method} {path} still returns 503", cancel, TimeSpan.FromMinutes(1));
 
     private string MemberOf(int node) => _zoneOf is null ? $"\"{Testbed.NameOf(node)}@{RemoteOf(node)}\""
         : $$"""{name="{{Testbed.NameOf(node)}}",host="{{_bed.Host(node)}}",port={{_bed.RemotePort(node)}},zone="{{_zoneOf(node)}}"}""";

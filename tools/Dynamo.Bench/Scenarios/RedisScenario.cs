@@ -13,8 +13,7 @@ internal static class RedisScenario
     private const string Program = "redis-server";
 
     /// <summary>Whether redis-server is on the PATH.</summary>
-    public static bool IsInstalled => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Any(static folder => File.Exists(Path.Combine(folder, Program)));
+    public static bool IsInstalled => ChildProcess.IsOnPath(Program);
 
     public static async IAsyncEnumerable<Sample> Round(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {

@@ -1,4 +1,5 @@
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -12,6 +13,9 @@ internal sealed record Scenario(
 {
     /// <summary>An optional check that returns the reason to skip the scenario, or null if it can run.</summary>
     public Func<string?>? SkipReason { get; init; }
+
+    /// <summary>Whether the scenario starts the --beside builds itself, instead of being repeated for them.</summary>
+    public bool ComparesBuilds { get; init; }
 
     /// <summary>Returns whether a name selects this scenario, exactly or as the prefix before a dash.</summary>
     public bool Matches(string name) => Name == name || Name.StartsWith(name + "-", StringComparison.Ordinal);
@@ -48,6 +52,21 @@ internal sealed record Scenario(
         new("indexes-puts", false, "durable puts with two index fields, with the same strings as metadata, and with neither", IndexesScenario.Puts),
         new("indexes-queries", false, "10 hits among 10,000, 100,000 and 1,000,000 keys, and a range of 100,000 with slow readers", IndexesScenario.Queries),
         new("settings", false, "500 requests a second while thousands of buckets get properties, one after the other", SettingsScenario.Round),
+        new(
+            "consistent", false, "compare-and-set and linearizable reads on three nodes and on three etcd members",
+            ConsistentScenario.Round)
+        {
+            SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
+        },
+        new(
+            "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
+            WatchScenario.Round),
+        new(
+            "compare", false, "the durable workload, alternating between this build and each --beside build",
+            CompareScenario.Round)
+        {
+            ComparesBuilds = true,
+        },
         new("links", false, "five nodes on SQLite, 1 ms per hop: client-driven versus server-driven coordination", LinksScenario.Round)
         {
             SkipReason = LinksScenario.SkipReason,
@@ -120,6 +139,8 @@ internal sealed record Scenario(
            select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), figure, Goal.AtMost(1.2)),
         .. from region in LinkedScenario.Places
            select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), Sample.OpsPerSecond),
+        .. ConsistentScenario.Comparisons,
+        .. WatchScenario.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>
@@ -130,5 +151,6 @@ internal sealed record Scenario(
         new("idle", Sample.Processors, 0.05),
         new(LinkedScenario.Shown, LinkedScenario.ShownMax, 1000),
         new(LinkedScenario.Back, LinkedScenario.Times, 2),
+        .. WatchScenario.Limits,
     ];
 }

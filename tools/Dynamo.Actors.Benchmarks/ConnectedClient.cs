@@ -1,0 +1,29 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Dynamo.Client;
+
+namespace Dynamo.Actors.Benchmarks;
+
+/// <summary>A client on the loopback interface with its own actor system, and so its own connections.</summary>
+internal sealed class ConnectedClient : IAsyncDisposable
+{
+    private readonly ActorSystem _system;
+
+    public ConnectedClient(string[] contacts)
+    {
+        var config = ConfigurationFactory.ParseString("""
+            akka { loglevel = ERROR, actor.provider = local }
+            akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
+            """);
+        _system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
+        Client = DynamoClient.Start(_system, new DynamoClientOptions { Contacts = contacts });
+    }
+
+    public DynamoClient Client { get; }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Client.DisposeAsync();
+        _system.Dispose();
+    }
+}

@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using Dynamo.Cli.Bench;
+using Dynamo.Testing.Load;
+
+namespace Dynamo.Actors.Benchmarks.Load;
+
+/// <summary>One load through an asynchronous API. An operation fails by throwing an exception.</summary>
+internal sealed class TaskLoad(LoadPlan plan, string program)
+{
+    private readonly LoadTally _tally = new();
+    private readonly LoadTimes _times = new(plan);
+    private TimeSpan _processorTime;
+
+    /// <summary>Runs a closed loop in which each worker has its own keys, and stops at its first failure.</summary>
+    /// <param name="operation">Performs an operation on the key with the given index.</param>
+    public Task RunClosedLoop(Func<BenchOperation, int, Task> operation) =>
+        Measure(() => Task.WhenAll(Enumerable.Range(0, plan.InFlight).Select(worker => Task.Run(async () =>
+        {
+            var random = new Random((plan.Seed * plan.InFlight) + worker);
+            var ownKeys = (int)((plan.Keys - worker + plan.InFlight - 1) / plan.InFlight);
+            while (Stopwatch.GetTimestamp() is var now && now < _times.End)
+            {
+                var (step, key) = (plan.Mix.Next(random), worker + (random.Next(ownKeys) * plan.InFlight));
+                if (!await Record(step, now, operation(step, key))) return;
+            }
+        }))));
+
+    /// <summary>Starts puts at the plan's rate, regardless of how many are in flight.</summary>
+    /// <param name="count">The number of puts, which must fit into the plan's duration.</param>
+    /// <param name="put">Performs the put with the given sequence number.</param>
+    public Task RunOpenLoop(int count, Func<int, Task> put) => Measure(async () =>
+    {
+        var puts = new List<Task>(count);
+        await Task.Factory.StartNew(
+            () => _times.Tick(StartDue, CancellationToken.None),
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        await Task.WhenAll(puts);
+
+        void StartDue()
+        {
+            while (puts.Count < count && _times.DueAt(puts.Count) is var due && due <= Stopwatch.GetTimestamp())
+                puts.Add(Record(BenchOperation.Put, due, put(puts.Count)));
+        }
+    });
+
+    /// <summary>Records failures that were detected outside of the operations.</summary>
+    public void Fail(string error, long count)
+    {
+        if (count == 0) return;
+        lock (_tally) _tally.Fail(error, count);
+    }
+
+    /// <summary>Returns the report of the finished load.</summary>
+    public LoadReport Report() => new(
+        program, plan.Mix.Name, plan.KeyChoice, plan.Keys, plan.ValueBytes, plan.Rate == 0 ? plan.InFlight : null,
+        plan.Rate == 0 ? null : plan.Rate, _tally.Over(plan.Length), Apart: null, _processorTime.TotalSeconds,
+        LoadSeconds: null);
+
+    private async Task Measure(Func<Task> load)
+    {
+        var before = Environment.CpuUsage.TotalTime;
+        _times.Start();
+        await load();
+        _processorTime = Environment.CpuUsage.TotalTime - before;
+    }
+
+    private async Task<bool> Record(BenchOperation step, long began, Task operation)
+    {
+        try
+        {
+            await operation;
+            var took = Stopwatch.GetElapsedTime(began);
+            lock (_tally) _tally.Record(step, took);
+            return true;
+        }
+        catch (Exception error)
+        {
+            await Console.Error.WriteLineAsync($"{step} failed: {error.Message}");
+            Fail(error.GetType().Name, 1);
+            return false;
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using Dynamo.Testing;
+
+namespace Dynamo.Bench.Processes;
+
+/// <summary>A local etcd cluster on 127.0.0.1, with default settings except for addresses and directories.</summary>
+internal sealed class EtcdCluster : ILoadTarget, IAsyncDisposable
+{
+    private const string Program = "etcd";
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private readonly List<ChildProcess> _processes = [];
+    private readonly string[] _clientUrls;
+
+    private EtcdCluster(int members) => _clientUrls = FreeUrls(members);
+
+    /// <summary>Whether etcd is on the PATH.</summary>
+    public static bool IsInstalled => ChildProcess.IsOnPath(Program);
+
+    /// <summary>The members' client URLs, comma-separated.</summary>
+    public string Urls => string.Join(',', _clientUrls);
+
+    /// <inheritdoc/>
+    public TimeSpan Processor => _processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.Processor);
+
+    /// <summary>Starts the members and waits until each reports that it is healthy.</summary>
+    public static async Task<EtcdCluster> Start(BenchEnvironment env, int members, CancellationToken cancel)
+    {
+        var (cluster, peerUrls, folder) = (new EtcdCluster(members), FreeUrls(members), env.EmptyFolder());
+        var initialCluster = string.Join(',', peerUrls.Select(static (url, i) => $"{NameOf(i)}={url}"));
+        try
+        {
+            for (var i = 0; i < members; i++)
+            {
+                string[] command =
+                [
+                    Program, "--name", NameOf(i), "--data-dir", Path.Combine(folder, NameOf(i)),
+                    "--listen-client-urls", cluster._clientUrls[i], "--advertise-client-urls", cluster._clientUrls[i],
+                    "--listen-peer-urls", peerUrls[i], "--initial-advertise-peer-urls", peerUrls[i],
+                    "--initial-cluster", initialCluster, "--logger", "zap", "--log-level", "error",
+                ];
+                cluster._processes.Add(ChildProcess.Start(NameOf(i), env, command, isQuiet: true));
+            }
+
+            await cluster.WhenHealthy(env, cancel);
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void CheckAlive()
+    {
+        if (_processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // A graceful stop would wait for a leadership transfer, and the data is discarded anyway.
+        foreach (var process in _processes) await process.Kill();
+        foreach (var process in _processes) await process.DisposeAsync();
+    }
+
+    private static string NameOf(int member) => $"etcd{member + 1}";
+
+    private static string[] FreeUrls(int count) =>
+        [.. FreePorts.Next(count).Select(static port => $"http://127.0.0.1:{port}")];
+
+    private async Task WhenHealthy(BenchEnvironment env, CancellationToken cancel)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(StartTimeout);
+        try
+        {
+            foreach (var url in _clientUrls)
+            {
+                while (!await IsHealthy(http, url, limit.Token))
+                {
+                    CheckAlive();
+                    await Task.Delay(PollInterval, limit.Token);
+                }
+            }
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            throw new BenchException($"etcd did not become healthy within a minute; its logs are in {env.Logs}.");
+        }
+    }
+
+    private static async Task<bool> IsHealthy(HttpClient http, string url, CancellationToken cancel)
+    {
+        try
+        {
+            using var response = await http.GetAsync(new Uri($"{url}/health"), cancel);
+            return response.IsSuccessStatusCode;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+}

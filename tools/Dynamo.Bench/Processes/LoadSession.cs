@@ -1,0 +1,62 @@
+using System.Text.Json;
+using Dynamo.Bench.Figures;
+using Dynamo.Testing.Load;
+
+namespace Dynamo.Bench.Processes;
+
+/// <summary>A load generator that stays alive between loads, so that even short loads run warmed-up code.</summary>
+internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget target, string[] command)
+    : IAsyncDisposable
+{
+    private const string FiguresPrefix = "figures ";
+    private static readonly TimeSpan MaxOverrun = TimeSpan.FromMinutes(3);
+
+    // Lets replication and disk writes finish, so that they are not charged to the next subject.
+    private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(250);
+
+    // Idle thread pool threads would otherwise spin on the cores that the servers need.
+    private readonly ChildProcess _process = ChildProcess.Start(
+        $"{name}-load", env, [env.Programs.Load, .. command],
+        variable: ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"));
+
+    private int _loads;
+
+    /// <summary>Runs the given loads unmeasured, dividing the warm-up time among them.</summary>
+    /// <exception cref="BenchException">A request failed or a process exited.</exception>
+    public async Task WarmUp(IReadOnlyList<string> loads, CancellationToken cancel)
+    {
+        foreach (var options in loads)
+            await Run($"{name} warm-up", options, Math.Max(1, env.WarmUp / loads.Count), cancel);
+    }
+
+    /// <summary>Measures a load, given as space-separated options of the load generator.</summary>
+    /// <exception cref="BenchException">A request failed or a process exited.</exception>
+    public Task<Sample> Measure(string sample, string options, CancellationToken cancel) =>
+        Run(sample, options, env.Seconds, cancel);
+
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
+
+    private async Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel)
+    {
+        var before = target.Processor;
+        // The first load of a session writes all keys before it starts.
+        var noLoad = _loads++ == 0 ? "false" : "true";
+        await _process.Send($"{options} --seconds {seconds} --warm-up 0 --seed {_loads} --no-load {noLoad}");
+        Dictionary<string, double> figures = [];
+        LoadReport? report = null;
+        while (report is null)
+        {
+            var line = await _process.Line(static _ => true, TimeSpan.FromSeconds(seconds) + MaxOverrun, cancel);
+            if (line.StartsWith(FiguresPrefix, StringComparison.Ordinal))
+                figures = JsonSerializer.Deserialize<Dictionary<string, double>>(line[FiguresPrefix.Length..])!;
+            else report = LoadReport.Parse(line);
+        }
+
+        await Task.Delay(SettleTime, cancel);
+        var sample = Sample.Of(sampleName, report, target.Processor - before);
+        target.CheckAlive();
+        if (sample.Errors.Count == 0) return sample.With([.. figures.Select(static f => (f.Key, f.Value))]);
+        var errors = string.Join(", ", sample.Errors.Select(static e => $"{e.Value} {e.Key}"));
+        throw new BenchException($"{sampleName} failed with {errors}; the logs are in {env.Logs}.");
+    }
+}
