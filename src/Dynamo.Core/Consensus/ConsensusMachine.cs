@@ -11,7 +11,7 @@ internal sealed class ConsensusMachine : INodeMachine
     private static readonly TimeSpan ReloadDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly Prng _random;
-    private readonly UsedTickets _tickets = new();
+    private UsedTickets _tickets = new();
     private ConsensusNode _node;
     private GroupTable _groups;
     private long _failedTransactions;
@@ -121,6 +121,7 @@ internal sealed class ConsensusMachine : INodeMachine
 
     private void OnCall(NodeId from, ConsistentCall call)
     {
+        if (_tickets.IsFull) (_tickets, _node.Session) = (new UsedTickets(), _random.Next() | 1);
         if (call.Operation.IsWrite && call.Ticket.Session != _node.Session)
         {
             _node.Send(from, call.Reply(CallStatus.WrongSession, _node.Session));

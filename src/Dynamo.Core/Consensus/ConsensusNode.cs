@@ -27,7 +27,7 @@ internal sealed class ConsensusNode
     public NodeSettings Settings { get; }
 
     /// <summary>A random, nonzero id of this process; see <see cref="WriteTicket"/>.</summary>
-    public ulong Session { get; }
+    public ulong Session { get; set; }
 
     public ClusterView View { get; set; } = null!;
 

@@ -26,10 +26,13 @@ internal sealed class TicketIssuer(ulong coordinator)
 /// <summary>The tickets that a voter has seen, as a sliding window of sequence numbers per coordinator.</summary>
 internal sealed class UsedTickets
 {
-    private const int WindowSize = 4096;
+    private const int WindowSize = 4096, MaxWindows = 1024;
 
     // Each slot holds the highest sequence number seen among those that map to it.
     private readonly Dictionary<(NodeId Node, ulong Coordinator), ulong[]> _windows = [];
+
+    /// <summary>Whether the table must be replaced, which is safe only together with the session.</summary>
+    public bool IsFull => _windows.Count > MaxWindows;
 
     /// <summary>Marks a ticket as used. Returns false if it was used before, or is too old to tell.</summary>
     public bool TryUse(NodeId from, WriteTicket ticket)

@@ -89,6 +89,23 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void A_voter_that_finds_damage_while_syncing_keeps_its_other_rows_for_the_recovery()
+    {
+        var c = WithStaleThirdOwner();
+        var (damaged, partition) = (c.Owners[0], c.Cluster.Ring.PartitionOf(Alice));
+        c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PaxosAccept);
+        c.Restart(c.Owners[1], wipe: true);
+        c.RunUntil(() => c.ReportAt(damaged, partition)!.Role == GroupRole.Syncing);
+        c.Cluster.DeliverAsSent(damaged, damaged, new RowDamaged(partition, Key: null));
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.Run(10);
+
+        Assert.IsType<Stored>(c.Cluster.Execute(damaged, new AcceptLossRequest(ConsistentCluster.Type)));
+
+        Assert.Equal("new", c.Read(c.Owners[2]));
+    }
+
+    [Fact]
     public void A_wiped_node_does_not_form_a_majority_with_a_stale_one()
     {
         var c = WithStaleThirdOwner();

@@ -10,10 +10,12 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<NodeId, GroupRole> _roles = [];
+    private readonly Dictionary<NodeId, bool> _isSource = [];
     private int _repeats;
 
     private bool IsWaiting =>
-        group.Role is GroupRole.Retired or GroupRole.Syncing or GroupRole.Resigned || group.Reconfigurer.IsNeeded;
+        group.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing or GroupRole.Resigned
+        || group.Reconfigurer.IsNeeded;
 
     // The owners are included because all the nodes of an old configuration may be gone.
     private IEnumerable<NodeId> Recipients => group.Configuration.Nodes.Union(group.Configuration.Sources)
@@ -22,11 +24,24 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
 
     public bool HasResigned(NodeId voter) => _roles.GetValueOrDefault(voter) == GroupRole.Resigned;
 
+    public bool IsCopying(NodeId voter) => _roles.GetValueOrDefault(voter) is GroupRole.Clearing or GroupRole.Syncing;
+
+    /// <summary>Returns whether the group no longer depends on this node's rows, even after further damage.</summary>
+    /// <remarks>If no other voter is on its way to becoming active, enough sources have to do.</remarks>
+    public bool AreRowsDispensable()
+    {
+        List<NodeId> sources = [.. _isSource.Where(static peer => peer.Value).Select(static peer => peer.Key)];
+        return _roles.ContainsValue(GroupRole.Active) || (sources.Count >= group.Configuration.SourcesNeeded
+            && !sources.Exists(source => IsCopying(source) && Node.IsReachable(source)));
+    }
+
     public void OnRoleChanged(bool isNewEpoch)
     {
         Stop();
         _repeats = 0;
-        if (isNewEpoch) _roles.Clear();
+        if (!isNewEpoch) return;
+        _roles.Clear();
+        _isSource.Clear();
     }
 
     public void OnStatus(NodeId from, GroupStatus status)
@@ -34,6 +49,7 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
         var report = status.Report;
         if (status.WantsReply) SendStatus(from, wantsReply: false);
         if (report.Configuration.Epoch != group.Configuration.Epoch) return;
+        _isSource[from] = report.IsSource && _isSource.GetValueOrDefault(from, true);
 
         // Messages may be reordered, and a voter never returns from Active or Resigned to an earlier role.
         if (_roles.TryGetValue(from, out var known) && known >= report.Role) return;

@@ -133,7 +133,9 @@ internal sealed class GroupTable : ConsensusTask
         }
         catch (StoreFailedException fault)
         {
-            if (IsLoaded) Node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            var error = $"The votes of {type.Name} in {partition} cannot be read ({fault.Message}). "
+                + "If this persists, replace the node's data.";
+            if (IsLoaded) Node.Effects.Observe(new Observation.StoreFailed(error));
             IsLoaded = false;
             return null;
         }

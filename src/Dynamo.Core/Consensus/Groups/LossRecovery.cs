@@ -12,9 +12,8 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
     private readonly Instant _deadline = node.Now + request.Remaining;
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
-    // By partition: the epoch in which the previous survey found the group lost, and the configuration forced on it.
+    // By partition: the epoch in which the previous survey found the group lost.
     private readonly Dictionary<int, int> _lostIn = [];
-    private readonly Dictionary<int, GroupConfiguration> _forced = [];
     private int _firstPartition;
     private int _notServing;
     private int _timeouts;
@@ -93,9 +92,8 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
         if (latest.Epoch > 0 && roles.Count(static role => role == GroupRole.Active) >= latest.Majority) return;
         _notServing++;
 
-        var canSync = roles.Contains(GroupRole.Active) || (latest.IsForced
-            ? latest.Equals(_forced.GetValueOrDefault(partition))
-            : latest.Sources.Count(n => IsSource(reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded);
+        var canSync = roles.Contains(GroupRole.Active)
+            || latest.Sources.Count(n => IsSource(reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded;
         if (canSync && roles.Count(static role => role != GroupRole.Resigned) >= latest.Majority)
         {
             _lostIn.Remove(partition);
@@ -108,8 +106,8 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
     }
 
     private static bool IsSource(GroupReport? report, GroupConfiguration latest) => report is not null
-        && (report.Configuration.Epoch == latest.Epoch ? report.IsSource
-            : report.Configuration.Epoch == latest.Epoch - 1 && report.Role == GroupRole.Active);
+        && (report.Configuration.Epoch == latest.Epoch ? report.IsSource && report.Configuration.Equals(latest)
+            : latest.IsForced || (report.Configuration.Epoch == latest.Epoch - 1 && report.Role == GroupRole.Active));
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {
@@ -123,7 +121,6 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
         // An owner that has been declared dead is not surveyed. No store has the id 0.
         var voters = owners.Select(owner => new Voter(owner, _members.GetValueOrDefault(owner)?.VoterId ?? 0));
         var forced = new GroupConfiguration(epoch, ringNumber, [.. voters], [.. _members.Keys], IsForced: true);
-        _forced[partition.Index] = forced;
 
         // This node adopts it first and then spreads it, as it does any configuration.
         var report = new GroupReport(forced, GroupRole.None, IsSource: false);

@@ -12,13 +12,16 @@ namespace Dynamo.Core;
 internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, VoterDirectory voters)
     : ConsensusTask(node)
 {
+    // The number of replica timeouts to wait for a voter that is still copying, whose store may be failing.
+    private const int MaxDeferrals = 120;
+
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
     private Phase _phase;
     private VoteCount _votes;
     private Ballot _ballot, _highestSeen, _latestAccepted;
     private GroupConfiguration? _value;
-    private int _failures;
+    private int _failures, _deferrals;
     private bool _areRoundsRunningOut;
 
     private enum Phase
@@ -40,6 +43,10 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private bool MayPropose =>
         IsNeeded && Node.ReachesMajority(Current) && (group.State.Next.Value is not null || Target() is not null);
 
+    // Such a voter would not be a source for the next epoch, which would leave no margin for a fault.
+    private bool HasCopyingVoter => group.State.Next.Value is null
+        && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node));
+
     /// <summary>Returns whether this node has sent an accept for a configuration that names a node.</summary>
     public bool Proposes(NodeId voter) => _value?.IndexOf(voter) >= 0;
 
@@ -53,7 +60,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     public void OnRoleChanged()
     {
         var keepsPlace = _phase == Phase.Accepting && group.Role == GroupRole.Syncing;
-        (_value, _failures, _areRoundsRunningOut) = (null, 0, false);
+        (_value, _failures, _deferrals, _areRoundsRunningOut) = (null, 0, 0, false);
         Enter(keepsPlace ? Phase.Syncing : Phase.Idle, keepsPlace ? Node.Settings.ReplicaTimeout * 4 : null);
     }
 
@@ -66,6 +73,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         if (_phase is Phase.Preparing or Phase.Accepting) BackOff();
         else if (!MayPropose) Enter(Phase.Idle, null);
+        else if (HasCopyingVoter && _deferrals++ < MaxDeferrals) Enter(Phase.Waiting, Node.Settings.ReplicaTimeout);
         else if (Node.Reconfigurations.TryEnter(this)) SendPrepare();
     }
 

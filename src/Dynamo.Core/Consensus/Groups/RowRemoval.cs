@@ -6,8 +6,13 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
 {
     private readonly GroupReport _report = group.State.Report;
     private Key? _cursor;
+    private int _waits;
 
     private bool IsCurrent => ReferenceEquals(_report, group.State.Report);
+
+    // A voter of the previous epoch may have the last intact copy of a value, which accepting a loss would recover.
+    private bool MustKeepRows => _report is { Role: GroupRole.Clearing, IsSource: false } && _cursor is null
+        && _report.Configuration.Sources.Contains(Node.Self) && !group.Peers.AreRowsDispensable();
 
     public override void OnTimer()
     {
@@ -19,6 +24,10 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         {
             var next = _report.Role == GroupRole.Clearing ? GroupRole.Syncing : GroupRole.None;
             group.ChangeRole(group.State.WithRole(next, _report.IsSource));
+        }
+        else if (MustKeepRows)
+        {
+            WakeAfter(Node.Backoff(_waits++, Node.Settings.ReplicaTimeout / 4, Node.Settings.ReplicaTimeout * 10));
         }
         else
         {

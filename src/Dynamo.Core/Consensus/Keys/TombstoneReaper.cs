@@ -15,7 +15,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private readonly SortedSet<int> _vetoed = [];
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
-    private bool _hasOverflowed;
+
+    // The earliest time at which a row is due that did not fit in the table.
+    private Instant _rescanAt = Instant.Never;
     private int _timeouts;
 
     private bool Reaps => Node.Settings.ReapEvery > TimeSpan.Zero;
@@ -29,18 +31,22 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         var dueAt = !row.Exists ? Instant.Never
             : isTombstone ? (Reaps ? Node.Now + Node.Settings.ReapAfter : Instant.Never)
             : new Instant(row.Record.NextExpiry) + Node.Settings.MaxClockSkew;
+
+        // Values that expire in the future get only half of the table, so that they cannot crowd out the rest.
+        var limit = isTombstone || dueAt <= Node.Now ? 2 * MaxTracked : MaxTracked;
         if (dueAt == Instant.Never)
         {
             _dueAt.Remove(key);
         }
-        else if (_dueAt.Count < MaxTracked || _dueAt.ContainsKey(key))
+        else if (_dueAt.Count < limit || _dueAt.ContainsKey(key))
         {
             _dueAt[key] = dueAt += Interval * 2 * group.VoterIndex;
             if (_batch.IsEmpty) WakeBy(dueAt + Interval);
         }
         else
         {
-            _hasOverflowed = true;
+            _rescanAt = Instant.Min(_rescanAt, dueAt);
+            if (_batch.IsEmpty) WakeBy(dueAt + Interval);
         }
     }
 
@@ -71,8 +77,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         if (!group.IsServing) return;
         if (_batch.IsEmpty)
         {
-            WakeAt(nextDue + Interval);
             RescanIfOverflowed();
+            WakeAt(Instant.Min(nextDue, _rescanAt > Node.Now ? _rescanAt : Instant.Never) + Interval);
             return;
         }
 
@@ -140,8 +146,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     private void RescanIfOverflowed()
     {
-        if (!_hasOverflowed || _dueAt.Count > MaxTracked / 2) return;
-        _hasOverflowed = false;
+        if (Node.Now < _rescanAt || _dueAt.Count > MaxTracked * 3 / 2) return;
+        _rescanAt = Instant.Never;
         group.Comparison.ScheduleSoon();
     }
 }
