@@ -11,14 +11,15 @@ public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<s
     /// <summary>Places an order for the contents of a cart. Returns null if the cart is empty.</summary>
     /// <remarks>
     /// The order is written before the cart is emptied, so an interruption loses nothing. Two concurrent checkouts of
-    /// one cart both succeed: an always-writable store cannot prevent that, so a real shop would confirm before
-    /// shipping.
+    /// one cart both succeed if there is stock for both, so a real shop would confirm before shipping.
     /// </remarks>
-    public static async Task<Order?> Place(IDynamoClient dynamo, string shopper)
+    /// <exception cref="SoldOutException">Too few of an item are in stock.</exception>
+    public static async Task<Order?> Place(IDynamoClient dynamo, string shopper, Stock? stock = null)
     {
         var cart = new Cart(dynamo, shopper);
         var order = new Order(shopper, DateTimeOffset.UtcNow, [.. await cart.Items()]);
         if (order.Items is []) return null;
+        if (stock is not null) await stock.Take(order.Items);
         await dynamo.WriteAsync(Bucket, $"{Guid.CreateVersion7()}", order);
         foreach (var (item, count) in order.Items)
             for (var i = 0; i < count; i++) await cart.Remove(item);

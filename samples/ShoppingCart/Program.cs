@@ -44,6 +44,18 @@ app.MapDelete("/cart", static async (string item, HttpContext context, IDynamoCl
     return await cart.Items();
 });
 
+// To limit stock, run "dynamo bucket-type create inventory consistent=true" and start with "--stock inventory".
+var stock = app.Configuration["stock"] is { } type
+    ? new Stock(app.Services.GetRequiredService<IDynamoClient>(), type)
+    : null;
+if (stock is not null)
+{
+    app.MapGet("/stock", async (string item) => new { Left = await stock.Left(item) });
+    app.MapPost("/stock", async (string item, int count) => count is > 0 and <= 1_000_000
+        ? Results.Ok(new { Left = await stock.Add(item, count) })
+        : Results.Problem("The count must be 1 to 1,000,000.", statusCode: StatusCodes.Status400BadRequest));
+}
+
 // Checkout turns the cart into an order. Each page of orders has the continuation that requests the next one.
 app.MapGet("/orders", static async (
     string? continuation, DateTimeOffset? from, DateTimeOffset? to, HttpContext context, IDynamoClient dynamo) =>
@@ -57,10 +69,17 @@ app.MapGet("/orders", static async (
         return Results.Problem(invalid.Message, statusCode: StatusCodes.Status400BadRequest);
     }
 });
-app.MapPost("/orders", static async (HttpContext context, IDynamoClient dynamo) =>
+app.MapPost("/orders", async (HttpContext context, IDynamoClient dynamo) =>
 {
-    await Order.Place(dynamo, NameOf(context));
-    return await Order.Page(dynamo, NameOf(context));
+    try
+    {
+        await Order.Place(dynamo, NameOf(context), stock);
+        return Results.Ok(await Order.Page(dynamo, NameOf(context)));
+    }
+    catch (SoldOutException soldOut)
+    {
+        return Results.Problem(soldOut.Message, statusCode: StatusCodes.Status409Conflict);
+    }
 });
 
 // Start once with "--reindex true" to add orders that were stored without the index to it.

@@ -13,7 +13,8 @@ internal sealed class RouterDriver
 
     public RouterDriver(
         ResendPolicy resend = ResendPolicy.WithContext, int maxInFlight = 100, bool knowsRing = true, bool coordinateGets = false,
-        RequestRouting routing = RequestRouting.Owners, bool needsConnections = false, bool hasFallback = false)
+        RequestRouting routing = RequestRouting.Owners, bool needsConnections = false, bool hasFallback = false,
+        bool isFallback = false)
     {
         var members = Enumerable.Range(1, 5).Select(i => new RingMember(new NodeId($"node{i}")));
         Assert.True(Founding.TryCreate("test", 16, 3, members, out var founding, out _));
@@ -24,7 +25,7 @@ internal sealed class RouterDriver
             new RouterSettings
             {
                 NodeTimeout = NodeTimeout, Resend = resend, MaxInFlight = maxInFlight, CoordinateGets = coordinateGets, Routing = routing,
-                NeedsConnections = needsConnections, HasFallback = hasFallback,
+                NeedsConnections = needsConnections, HasFallback = hasFallback, IsFallback = isFallback,
             });
         if (!knowsRing) return;
         Ring();

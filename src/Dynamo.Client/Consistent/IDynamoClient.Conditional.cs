@@ -1,6 +1,6 @@
 namespace Dynamo.Client;
 
-/// <content>Conditional writes, which need a consistent bucket.</content>
+/// <content>Conditional writes and locks, which need a consistent bucket.</content>
 public partial interface IDynamoClient
 {
     /// <summary>Writes an object only if the key has no value. Of concurrent calls, at most one succeeds.</summary>
@@ -38,4 +38,11 @@ public partial interface IDynamoClient
     Task<ConditionalResult> TryDeleteAsync(
         string bucket, string key, string version, WriteOptions? options = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>Returns a distributed lock, without acquiring it or contacting the cluster.</summary>
+    /// <param name="bucket">A bucket of a consistent bucket type; see <see cref="BucketName.Of"/>.</param>
+    /// <param name="name">The lock's name, which is its key.</param>
+    /// <param name="options">The duration and renewal interval, or null for the defaults.</param>
+    /// <exception cref="ArgumentException">The bucket, the name or the options are invalid.</exception>
+    DistributedLock CreateLock(string bucket, string name, LockOptions? options = null);
 }
