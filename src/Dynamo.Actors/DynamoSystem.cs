@@ -19,7 +19,7 @@ namespace Dynamo.Actors;
 public sealed partial class DynamoSystem
 {
     private readonly NodeWiring _wiring;
-    private readonly ConcurrentDictionary<IOutcomeReceiver, byte> _pending = new();
+    private readonly ConcurrentDictionary<IOutcomeReceiver, ClientRequest> _pending = new();
     private readonly Action<IOutcomeReceiver> _untrack, _release;
 
     private DynamoSystem(ActorSystem system, NodeWiring wiring)
@@ -271,7 +271,7 @@ public sealed partial class DynamoSystem
 
     private void Begin(ClientRequest request, IOutcomeReceiver receiver)
     {
-        _pending.TryAdd(receiver, 0);
+        _pending.TryAdd(receiver, request);
         if (request is WatchRequest watch) _wiring.Watches.Submit(watch, receiver);
         else _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
         if (ActorSystem.WhenTerminated.IsCompleted) FailPending();
@@ -279,7 +279,8 @@ public sealed partial class DynamoSystem
 
     private void FailPending()
     {
-        foreach (var receiver in _pending.Keys) receiver.Complete(new NotReady($"{Self} has stopped."));
+        foreach (var (receiver, request) in _pending)
+            receiver.Complete(ConsistentRequests.Interrupted(request, $"{Self} has stopped."));
     }
 
     private static async Task<NodeIdentity> Identify(IStorageEngine store, Founding founding, NodeClock clock)

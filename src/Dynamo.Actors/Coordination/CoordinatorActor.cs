@@ -10,7 +10,7 @@ namespace Dynamo.Actors;
 internal sealed class CoordinatorActor : MachineActor
 {
     private readonly Coordinator _coordinator;
-    private readonly Dictionary<RequestId, IOutcomeReceiver> _receivers = [];
+    private readonly Dictionary<RequestId, Submission> _submissions = [];
 
     public CoordinatorActor(NodeWiring wiring)
         : this(wiring, wiring.Machines.CreateCoordinator(wiring.State.Keys.Contexts))
@@ -40,7 +40,7 @@ internal sealed class CoordinatorActor : MachineActor
                 _coordinator.ReadOn(read.Listing.Request, now, Effects);
                 return true;
             case CancelNodeListing cancel:
-                _receivers.Remove(cancel.Listing.Request);
+                _submissions.Remove(cancel.Listing.Request);
                 _coordinator.Leave(cancel.Listing.Request, now, Effects);
                 return true;
             default:
@@ -57,9 +57,9 @@ internal sealed class CoordinatorActor : MachineActor
 
     protected override void OnReply(RequestId request, Outcome outcome)
     {
-        if (!_receivers.TryGetValue(request, out var receiver)) return;
-        if (outcome is not Listing { Last: false }) _receivers.Remove(request);
-        receiver.Complete(outcome);
+        if (!_submissions.TryGetValue(request, out var submission)) return;
+        if (outcome is not Listing { Last: false }) _submissions.Remove(request);
+        submission.Receiver.Complete(outcome);
     }
 
     protected override void PostStop()
@@ -68,8 +68,9 @@ internal sealed class CoordinatorActor : MachineActor
         _coordinator.Stop(Wiring.Clock.Now, last);
         foreach (var effect in last.List)
             if (effect is Effect.Reply reply) OnReply(reply.Request, reply.Outcome);
-        // Requests that never reached the state machine.
-        foreach (var receiver in _receivers.Values) receiver.Complete(new NotReady($"{Wiring.Self} is stopping."));
+        // Requests whose response was lost with a failed step.
+        foreach (var (request, receiver) in _submissions.Values)
+            receiver.Complete(ConsistentRequests.Interrupted(request, $"{Wiring.Self} is stopping."));
         base.PostStop();
     }
 
@@ -77,7 +78,7 @@ internal sealed class CoordinatorActor : MachineActor
     {
         var arrival = new Arrival(submission.At ?? now, submission.Activity is not null) { HasPassedDoor = submission.Request is not ListRequest };
         var id = _coordinator.Request(submission.Request, now, Effects, arrival);
-        _receivers[id] = submission.Receiver;
+        _submissions[id] = submission;
         if (submission.Receiver is PageReceiver pages) pages.Request = id;
         Wiring.Telemetry.Follow(id, submission.Activity);
     }

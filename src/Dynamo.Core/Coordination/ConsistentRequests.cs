@@ -3,6 +3,12 @@ namespace Dynamo.Core;
 /// <summary>The check that consistent and ordinary buckets each receive only their own kinds of request.</summary>
 internal static class ConsistentRequests
 {
+    /// <summary>Returns the outcome of a request that a stopping node accepted but did not respond to.</summary>
+    /// <remarks>A consistent write may have begun, and <see cref="NotReady"/> would let the client resend it.</remarks>
+    public static Outcome Interrupted(ClientRequest request, string reason) => request is ConsistentWriteRequest
+        ? new Unavailable(QuorumKind.PW, 1, 0, MayTakeEffect: true)
+        : new NotReady(reason);
+
     /// <summary>Returns the rejection for a request that does not suit its bucket, otherwise null.</summary>
     public static Outcome? Reject(ClientRequest request, ClusterView view)
     {
