@@ -29,6 +29,8 @@ public sealed class RightsTests
         ("/admin/link/barrier", "", "GET HEAD", "", "POST"),
         ("/admin/preflist/b/k", "", "GET HEAD", "", ""), ("/admin/local/b/k", "", "GET HEAD", "", ""), ("/admin/inspect/b/k", "", "GET HEAD", "", ""),
         ("/buckets/b/watch", "", "GET HEAD", "", ""),
+        ("/admin/edit/b/k", "", "", "POST", ""), ("/admin/buckets", "", "GET HEAD", "", ""),
+        ("/admin/overview", "", "GET HEAD", "", ""),
         ("/mapred", "", "GET HEAD POST PUT DELETE", "", ""), ("/search/x", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/index/f/v", "", "GET HEAD", "", ""), ("/buckets/b/keys/k/_,_,1", "", "GET HEAD POST PUT DELETE", "", ""),
         ("/buckets/b/keys/k/x", "", "GET HEAD POST PUT DELETE", "", ""),

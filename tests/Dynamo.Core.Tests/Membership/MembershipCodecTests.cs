@@ -102,7 +102,7 @@ public class MembershipCodecTests(ITestOutputHelper output)
     [InlineData("01 00 0000000000000000 01 02" + Origin + "01'b'", "The author of the commit has an invalid name.")]
     [InlineData("01 01'a' 0000000000000000 00 0000000000000000", "A commit needs at least one change.")]
     [InlineData("01 01'a' 0000000000000000 8108" + Origin, "A count is 1025; at most 1024 is allowed here.")]
-    [InlineData("01 01'a' 0000000000000000 01 09" + Origin + "01'b'", "Unknown kind of membership change: 9.")]
+    [InlineData("01 01'a' 0000000000000000 01 7F" + Origin + "01'b'", "Unknown kind of membership change: 127.")]
     [InlineData("01 01'a' 0000000000000000 01 00" + Origin + "01'b'", "Unknown kind of membership change: 0.")]
     [InlineData("01 01'a' 0000000000000000 01 02" + Origin + "00 00",
         "A node's name must have 1 to 64 letters, digits, '-', '_' or '.'.")]
