@@ -8,13 +8,17 @@ internal sealed class FaultInjector
     private readonly Simulator _simulator;
     private readonly Prng _random;
     private readonly MembershipOperator _operator;
+    private readonly Func<SimulatedNode, bool> _mayDamage;
     private bool _stopped;
 
-    public FaultInjector(Simulator simulator)
+    /// <param name="simulator">The run.</param>
+    /// <param name="mayDamage">Decides whether a fault may destroy a node's durable state now; null to allow all.</param>
+    public FaultInjector(Simulator simulator, Func<SimulatedNode, bool>? mayDamage = null)
     {
+        _mayDamage = mayDamage ?? (static _ => true);
         _simulator = simulator;
         _random = new Prng(simulator.Environment.Seed ^ 0xFA117);
-        _operator = new MembershipOperator(simulator);
+        _operator = new MembershipOperator(simulator, _mayDamage);
     }
 
     /// <summary>Schedules each kind of fault to recur at its own interval.</summary>
@@ -99,6 +103,7 @@ internal sealed class FaultInjector
                 break;
             case FaultKind.BitFlip:
                 var flipped = RandomNode();
+                if (!_mayDamage(flipped)) break;
                 WriteTrace(flipped.Name.Name, "a bit flips on its disk");
                 _simulator.FlipBit(flipped);
                 break;
@@ -198,6 +203,7 @@ internal sealed class FaultInjector
     private void Crash(SimulatedNode node, bool torn, bool wipe)
     {
         if (node.Machine is null) return;
+        if ((torn || wipe) && !_mayDamage(node)) (torn, wipe) = (false, false);
         WriteTrace(node.Name.Name, wipe ? "crashes, and its disk is replaced" : torn ? "crashes while writing" : "crashes");
         _simulator.Kill(node, torn, wipe);
         // The clock may be adjusted, even backwards, while the process is down.
@@ -215,6 +221,7 @@ internal sealed class FaultInjector
             return;
         }
 
+        if (!_mayDamage(node)) return;
         WriteTrace(node.Name.Name, "will be restored from its backup");
         Crash(node, torn: false, wipe: true);
         node.Restoring = backup;

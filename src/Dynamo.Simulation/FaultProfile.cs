@@ -107,6 +107,9 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
     /// <summary>The profile in which clients mirror a bucket through a watch.</summary>
     internal const string Watch = "watch";
 
+    /// <summary>The profile in which clients contend for the keys of a consistent bucket type.</summary>
+    internal const string Consistent = "consistent";
+
     /// <summary>Every profile, in the order in which they are worth trying.</summary>
     public static readonly ImmutableArray<FaultProfile> All =
     [
@@ -141,6 +144,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(Indexes, "secondary indexes are queried while values change, under the faults of another profile", Trouble.None),
         new(Watch, "clients mirror a bucket through a watch, under the faults of another profile", Trouble.None),
         new(Linked, "two linked clusters accept writes to the same keys, under the faults of another profile", Trouble.None),
+        new(Consistent, "consistent keys stay linearizable under a random mix of all faults except false syncs", Trouble.None),
         new(TruncatePaper, "puts truncate vector clocks as in the paper; resurrected values are counted",
             Trouble.Loss | Trouble.Partition | Trouble.Crash | Trouble.Wipe),
         new(JepsenSet, "one set grows while {n1,n2} is partitioned from {n3,n4,n5}, with siblings and with last-write-wins",

@@ -7,9 +7,11 @@ namespace Dynamo.Simulation;
 /// They avoid mistakes that no cluster survives: a node is taken out only if there are at least five members, a dead
 /// node is only removed or replaced, and a leaving node runs until a member reports that its handoff is complete.
 /// </remarks>
-internal sealed class MembershipOperator(Simulator simulator)
+internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode, bool> mayDamage)
 {
-    private const int MinMembers = 4;
+    /// <summary>The number of members below which no node is taken out.</summary>
+    public const int MinMembers = 4;
+
     private const int MinServing = 2;
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0xAD319);
     private readonly SortedSet<NodeId> _departing = [];
@@ -33,11 +35,11 @@ internal sealed class MembershipOperator(Simulator simulator)
                 _pending++;
                 WaitUntilLeft(leaving, origin => new MembershipChange.Leave(leaving.Name, origin));
                 break;
-            case FaultKind.Remove when ChooseVictim() is { } dead:
+            case FaultKind.Remove when ChooseVictim() is { } dead && mayDamage(dead):
                 FailPermanently(dead);
                 RetryRemoval(dead, null);
                 break;
-            case FaultKind.Replace when ChooseVictim() is { } dead && AddNode() is { } successor:
+            case FaultKind.Replace when ChooseVictim() is { } dead && mayDamage(dead) && AddNode() is { } successor:
                 FailPermanently(dead);
                 RetryRemoval(dead, successor);
                 break;

@@ -117,6 +117,12 @@ public sealed record SimulationEnvironment
     /// <summary>The number of nodes that may join during the run.</summary>
     public int Newcomers { get; init; }
 
+    /// <summary>The replication factor of the consistent bucket type; 0 if the run has none.</summary>
+    internal int ConsistentNVal { get; init; }
+
+    /// <summary>Whether a majority of a consensus group is destroyed after the other faults have healed.</summary>
+    internal bool LosesMajority { get; init; }
+
     /// <summary>The maximum lag of Akka.Cluster's verdicts; zero when direct probes alone decide.</summary>
     internal TimeSpan VerdictLag { get; init; }
 
@@ -132,6 +138,7 @@ public sealed record SimulationEnvironment
     {
         if (profile.Name == FaultProfile.Linked) return GenerateLinked(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Watch) return WatchWorkload.Generate(seed, profile, nodes, operations);
+        if (profile.Name == FaultProfile.Consistent) return ConsistentEnvironment.Generate(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Indexes) return GenerateIndexes(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Data) return GenerateData(seed, profile, nodes, operations);
         if (profile.Name is FaultProfile.Stall or FaultProfile.Presence or FaultProfile.ReplaceLiving) return GenerateBlackBox(seed, profile, nodes, operations);
@@ -470,6 +477,8 @@ public sealed record SimulationEnvironment
         if (LongValues > 0) yield return $"values: one in eight has up to {LongValues} bytes";
         if (LongestTtl > TimeSpan.Zero)
             yield return $"values have a TTL of up to {Ms(LongestTtl)}; clocks may differ by {Ms(Settings.MaxClockSkew)}";
+        if (ConsistentNVal > 0)
+            yield return $"consistent keys with n_val {ConsistentNVal}{(LosesMajority ? "; a majority is lost at the end" : "")}";
         if (Indexed > 0) yield return $"{Indexed} keys with index fields";
         if (Staying > 0) yield return $"{Staying} write-once keys and elements";
         if (LongestPause > TimeSpan.Zero) yield return $"nodes pause for up to {Ms(LongestPause)}";

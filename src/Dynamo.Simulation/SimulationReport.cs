@@ -61,6 +61,9 @@ public sealed record SimulationReport
     /// <summary>The client latencies in <c>hint-storm</c>; null elsewhere.</summary>
     public StormMeasure? Storm { get; init; }
 
+    /// <summary>The coverage of a run of <c>consistent</c>; null elsewhere.</summary>
+    internal ConsistentCoverage? Consistent { get; init; }
+
     /// <summary>0 for no findings, 127 for a crash, 128 for a liveness violation, 129 for a safety violation.</summary>
     public int ExitCode => Crash is not null ? Crashed
         : NotLive is not null ? NotAlive

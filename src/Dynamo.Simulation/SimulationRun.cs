@@ -48,6 +48,7 @@ public sealed class SimulationRun
             if (environment.Profile.Name is FaultProfile.Rebuild or FaultProfile.ReadRepair)
                 return Rebuild.Run(environment, plantedBug, story);
             if (environment.Profile.Name == FaultProfile.Linked) return LinkedClusters.Run(environment, plantedBug, story);
+            if (environment.Profile.Name == FaultProfile.Consistent) return ConsistentRun.Run(environment, plantedBug, story);
             if (environment.Profile.Name == FaultProfile.HintStorm) return HintStorm.Run(environment, plantedBug, story);
         }
         catch (Exception fault)

@@ -32,6 +32,13 @@ internal static class TraceFormatter
         IncrementTicket m => $"{m.Id}: ticket granted",
         ForwardAccepted m => $"{m.Id}: accepted",
         ForwardReply m => $"{m.Id}: {m.Outcome.Sentence}",
+        ConsistentCall m => $"execute {m.Operation.Kind} of {m.Key} {m.Id}",
+        ConsistentReply m => $"{m.Id}: {m.Status}",
+        PaxosPrepare m => $"prepare {m.Key} at {m.Ballot} {m.Id}",
+        PaxosAccept m => $"accept {m.Key} at {m.Ballot}: {Of(m.Record)} {m.Id}",
+        PaxosRead m => $"read {m.Key} in epoch {m.Epoch} {m.Id}",
+        PaxosReply m => $"{m.Id}: {m.Vote}, promised {m.Promised}, accepted {m.Accepted}",
+        TombstoneRemove m => $"remove the tombstones of {string.Join(", ", m.Tombstones.Select(static t => t.Key))}",
         _ => null,
     };
 
@@ -54,6 +61,10 @@ internal static class TraceFormatter
 
     public static string? Of(StoreChange change) => change switch
     {
+        StoreChange.PutRecord put when ConsistentRow.Of(put.Stored) is { Exists: true } row =>
+            $"writes {put.Key}: promised {row.Promised}, accepted {row.Accepted}: {Of(row.Record)}",
+        StoreChange.PutCell put when GroupState.Decode(put.Bytes.Span) is { Report: var report } state =>
+            $"writes {put.Name}: {report.Role} in {report.Configuration}, floor {state.Floor}",
         StoreChange.PutRecord put => $"writes {put.Key}: {Of(put.Stored.Record)}",
         StoreChange.RemoveRecord remove => $"removes {remove.Key}",
         StoreChange.PutHint { Hint: var hint } => $"writes a hint for {hint.Owner}, {hint.Key}: {Of(hint.Stored.Record)}",

@@ -19,8 +19,10 @@ public class SeedTests
         Assert.All(reports, Runs.AssertClean);
         Assert.All(reports, static report => Assert.True(report.Acknowledged > 0, "No write was acknowledged."));
         // A run that rejects most writes proves little, but severe faults inevitably produce some.
+        // On consistent keys, about half of the writes fail their condition.
+        var divisor = profile == FaultProfile.Consistent ? 4 : 2;
         Assert.True(
-            reports.Exists(static report => report.Acknowledged >= report.Environment.Operations / 2),
+            reports.Exists(report => report.Acknowledged >= report.Environment.Operations / divisor),
             "Every run of the profile rejected most of its writes.");
     }
 

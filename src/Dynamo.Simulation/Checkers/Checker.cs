@@ -60,7 +60,10 @@ public sealed class Verdict
     public int Diverged { get; set; }
 
     /// <summary>Adds a finding.</summary>
-    public void Add(Checker checker, string sentence) => _findings.Add(new Finding(checker.Name, sentence));
+    public void Add(Checker checker, string sentence) => Add(checker.Name, sentence);
+
+    /// <summary>Adds a finding of a check that does not use a <see cref="RunHistory"/>.</summary>
+    internal void Add(string invariant, string message) => _findings.Add(new Finding(invariant, message));
 }
 
 /// <summary>Decodes how often each increment was applied from a counter's value.</summary>

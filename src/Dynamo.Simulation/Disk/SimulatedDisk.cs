@@ -365,7 +365,10 @@ internal sealed class SimulatedDisk : INodeStore
     public List<(Key Key, VersionVector Clock, bool ByFalseSync)> Wipe()
     {
         List<(Key, VersionVector, bool)> lost = [.. _image.RowClocks().Select(static row => (row.Key, row.Clock, false))];
+        var old = _image;
         _image = new StoreImage();
+        foreach (var name in _mutant?.SurvivesWipe ?? [])
+            if (old.Cell(name) is { } bytes) _image.Apply(new StoreChange.PutCell(name, bytes));
         _corruptValues.Clear();
         _volatileCache.Clear();
         return lost;

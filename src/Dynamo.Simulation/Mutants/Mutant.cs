@@ -12,6 +12,9 @@ internal abstract class Mutant
     /// <summary>Whether members being replaced are treated as dead even though they respond.</summary>
     public virtual bool TreatsReplacedAsDead => false;
 
+    /// <summary>The names of the metadata entries that a new disk inherits from the one that it replaces.</summary>
+    public virtual IReadOnlyList<string> SurvivesWipe => [];
+
     /// <summary>Returns the settings that a node starts with.</summary>
     public virtual NodeSettings OnSettings(NodeSettings settings) => settings;
 

@@ -69,7 +69,15 @@ internal sealed class WipeFault(int node) : Fault
     }
 
     // Wiping another disk is safe only after this node has been repaired.
-    public override Task Recover(Fleet fleet, CancellationToken cancel) => fleet.Fill(node, cancel);
+    public override async Task Recover(Fleet fleet, CancellationToken cancel)
+    {
+        await fleet.Fill(node, cancel);
+        // All nodes are queried, because the wiped one reports 0 until it has learned of the consistent types.
+        for (var peer = 0; peer < fleet.Count; peer++)
+            await Fleet.Until(
+                async () => (await fleet.Get(peer, "/stats"))?.GetProperty("consistent_groups_unsettled").GetInt64() == 0,
+                $"{Names([peer])} still has unsettled consensus groups", cancel);
+    }
 }
 
 /// <summary>Stops a node gracefully with SIGTERM and restarts it.</summary>
