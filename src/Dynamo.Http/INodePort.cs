@@ -35,6 +35,9 @@ public interface INodePort
     /// <summary>All bucket types except the default one, active or not, by name.</summary>
     ImmutableSortedDictionary<string, BucketType> BucketTypes => Core.BucketTypes.None;
 
+    /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
+    internal bool MayLackType(string name) => false;
+
     /// <summary>The buckets and types whose properties were ever set or reset; null if unknown.</summary>
     IEnumerable<string>? ConfiguredBuckets => null;
 

@@ -23,6 +23,9 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
     public IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel) => _node.List(request, cancel);
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
+
+    bool INodePort.MayLackType(string name) => _node.View.Rings is { } rings
+        && (rings.IsAsking || rings.NotServingError is not null || rings.CommittedTypes.ContainsKey(name));
     public IEnumerable<string>? ConfiguredBuckets => _node.View.Properties.Keys;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
     Task<DynamoError?> INodePort.TrySetProperties(string bucket, BucketProperties? set) =>

@@ -153,9 +153,14 @@ internal sealed class Dispatcher : IAsyncDisposable
     }
 
     private static Task DecodeAndRun(HttpRequestContext ctx, Route route) =>
-        PathParameters.ReadType(ctx, route) is { } unknown ? HttpResponses.Error(ctx, 404, unknown)
+        PathParameters.ReadType(ctx, route) is { } unknown ? RejectType(ctx, unknown)
         : PathParameters.Read(ctx, route) is { } error ? HttpResponses.Error(ctx, 400, error)
         : route.Run(ctx);
+
+    // A client takes a 404 to mean that its key is absent, which a node that has just lost its disk cannot know.
+    private static Task RejectType(HttpRequestContext ctx, DynamoError unknown) => ctx.Node.MayLackType(ctx.Type)
+        ? HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} does not know the bucket type {ctx.Type} yet. Try again, or use another node.")
+        : HttpResponses.Error(ctx, 404, unknown);
 
     // The console's files hold no data and need no token. The page sends one with its API requests.
     private static bool IsConsole(HttpRequest request, RequestTarget target) => target.Segments switch
