@@ -16,6 +16,7 @@ public class MutantTests
         ["conceal-hints"] = 65,
         ["conceal-log-gaps"] = 20,
         ["confuse-ballots"] = 21,
+        ["copy-from-one-source"] = 642,
         ["count-repairs"] = 446,
         ["deny-unknown-outcome"] = 9,
         ["drop-later-reports"] = 34,
