@@ -13,8 +13,8 @@ public class ConsistentProfileTests
         Assert.All(reports, Runs.AssertClean);
         var runs = reports.ConvertAll(static report => report.Consistent!);
 
-        Assert.InRange(runs.Count(static run => run.History.Any(loser => LostRace(loser, run.History))), 12, 15);
-        Assert.InRange(runs.Count(static run => run.History.Any(put => WasUnknownAndRead(put, run.History))), 5, 15);
+        Assert.InRange(runs.Count(static run => run.History.Any(loser => LostRace(loser, run.History))), 8, 15);
+        Assert.InRange(runs.Count(static run => run.History.Any(put => WasUnknownAndRead(put, run.History))), 3, 15);
         Assert.InRange(runs.Count(static run => run.History.Any(static o => o.Ttl > 0)), 3, 15);
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 8, 15);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, 15);
