@@ -26,11 +26,16 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     public async Task WarmUp(IReadOnlyList<string> loads, CancellationToken cancel)
     {
         foreach (var options in loads)
-            await Run($"{name} warm-up", options, Math.Max(1, env.WarmUp / loads.Count), cancel);
+        {
+            var sample = await Run(name, options, Math.Max(1, env.WarmUp / loads.Count), cancel);
+            if (sample.Errors.Count == 0) continue;
+            var errors = string.Join(", ", sample.Errors.Select(static e => $"{e.Value} {e.Key}"));
+            throw new BenchException($"The warm-up of {name} failed with {errors}; the logs are in {env.Logs}.");
+        }
     }
 
     /// <summary>Measures a load, given as space-separated options of the load generator.</summary>
-    /// <exception cref="BenchException">A request failed or a process exited.</exception>
+    /// <exception cref="BenchException">A process exited.</exception>
     public Task<Sample> Measure(string sample, string options, CancellationToken cancel) =>
         Run(sample, options, env.Seconds, cancel);
 
@@ -55,8 +60,6 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
         await Task.Delay(SettleTime, cancel);
         var sample = Sample.Of(sampleName, report, target.Processor - before);
         target.CheckAlive();
-        if (sample.Errors.Count == 0) return sample.With([.. figures.Select(static f => (f.Key, f.Value))]);
-        var errors = string.Join(", ", sample.Errors.Select(static e => $"{e.Value} {e.Key}"));
-        throw new BenchException($"{sampleName} failed with {errors}; the logs are in {env.Logs}.");
+        return sample.With([.. figures.Select(static f => (f.Key, f.Value))]);
     }
 }
