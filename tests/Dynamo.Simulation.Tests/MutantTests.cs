@@ -38,7 +38,7 @@ public class MutantTests
         ["lose-commit"] = 15,
         ["move-without-ballots"] = 24,
         ["read-in-old-epoch"] = 51,
-        ["read-unchosen-value"] = 111,
+        ["read-unchosen-value"] = 312,
         ["reap-over-objections"] = 91,
         ["reap-over-vetoes"] = 354,
         ["remove-unseen"] = 4,
