@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Dynamo.Cli.Commands;
+using Dynamo.Platform;
 using Spectre.Console;
 
 namespace Dynamo.Cli;
@@ -51,12 +52,18 @@ internal sealed class Terminal
     /// <summary>The lookup function for environment variables.</summary>
     public Func<string, string?> Environment { get; init; } = System.Environment.GetEnvironmentVariable;
 
+    /// <summary>Returns whether the reader of standard output has closed it.</summary>
+    public Func<bool> IsOutputClosed { get; init; } = static () => false;
+
     /// <summary>Returns an environment variable, trimmed by <see cref="Files.Trim"/>; null if unset or empty.</summary>
     public string? Variable(string name) => Files.Trim(Environment(name) ?? "") is { Length: > 0 } set ? set : null;
 
     /// <summary>Returns the terminal of this process.</summary>
     public static Terminal Standard() =>
-        new(Console.OpenStandardOutput(), Console.Error, interactive: !Console.IsOutputRedirected);
+        new(Console.OpenStandardOutput(), Console.Error, interactive: !Console.IsOutputRedirected)
+        {
+            IsOutputClosed = StandardOutput.IsClosed,
+        };
 
     /// <summary>Writes a value as it is, so that it can be piped into a file.</summary>
     public void Raw(ReadOnlySpan<byte> value)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Dynamo.Embedded;
 using static Dynamo.Cli.Tests.ScriptedServer;
@@ -61,6 +62,32 @@ public sealed class WatchCommandTests
         var run = await server.Run("watch", "b");
 
         Assert.Equal((4, "Too many watchers.\n"), (run.ExitCode, run.Error));
+    }
+
+    [Fact]
+    public async Task The_command_exits_when_the_reader_closes_the_pipe()
+    {
+        if (OperatingSystem.IsWindows()) return;
+        await using var cluster =
+            await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = 8, HttpPort = 0 });
+        string[] url = ["--url", cluster["node1"].Url];
+        Assert.Equal("", (await ToolRun.Of([.. url, "props", "set", "b", "watch=true"])).Error);
+        string[] arguments = [typeof(CommandLine).Assembly.Location, .. url, "watch", "b"];
+        using var tool = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
+        try
+        {
+            using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+            Assert.Equal("started", await tool.StandardOutput.ReadLineAsync(timeout.Token));
+
+            tool.StandardOutput.Close();
+
+            await tool.WaitForExitAsync(timeout.Token);
+            Assert.Equal(0, tool.ExitCode);
+        }
+        finally
+        {
+            tool.Kill();
+        }
     }
 
     private static string Events(string body) => Response(200, body, "Content-Type: text/event-stream");

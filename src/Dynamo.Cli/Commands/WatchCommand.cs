@@ -23,6 +23,8 @@ internal static class WatchCommand
           dynamo watch carts --cursor CURSOR --limit 1
         """;
 
+    private static readonly TimeSpan OutputPollInterval = TimeSpan.FromMilliseconds(200);
+
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
@@ -50,7 +52,8 @@ internal static class WatchCommand
             var path = $"{node.BucketPath(parse.GetValue(bucket)!)}/watch"
                 + $"?prefix={Uri.EscapeDataString(parse.GetValue(prefix) ?? "")}";
             var watcher = new BucketWatcher(node, path, Print, session.Terminal.Error.WriteLine);
-            await watcher.Run(parse.GetValue(cursor) is { } given ? Files.Trim(given) : null, cancel);
+            var start = parse.GetValue(cursor) is { } given ? Files.Trim(given) : null;
+            await UntilOutputCloses(session.Terminal, token => watcher.Run(start, token), cancel);
             return ExitCode.Success;
 
             bool Print(WatchLine line)
@@ -61,5 +64,23 @@ internal static class WatchCommand
             }
         });
         return command;
+    }
+
+    // The output is polled, so that "dynamo watch b | head -1" ends even if the bucket never changes again.
+    private static async Task UntilOutputCloses(
+        Terminal terminal, Func<CancellationToken, Task> watch, CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var watching = watch(stop.Token);
+        while (!watching.IsCompleted && !terminal.IsOutputClosed())
+            await Task.WhenAny(watching, Task.Delay(OutputPollInterval, CancellationToken.None));
+        if (watching.IsCompleted)
+        {
+            await watching;
+            return;
+        }
+
+        await stop.CancelAsync();
+        await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }
