@@ -33,6 +33,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --linked                         two linked clusters; each fault happens to one, or to their link
           ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
           ./build.sh chaos --consistent --minutes 5         check that the keys of a consistent bucket type are linearizable
+          ./build.sh chaos --watch                          also check that a mirror fed by a watch equals the store
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
         Network namespaces and small disks require root; otherwise the nodes run on 127.0.0.1, and unsupported
@@ -51,6 +52,11 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _consistent = new("--consistent")
     {
         Description = "Use a consistent bucket type, and check linearizability and a compare-and-set counter.",
+    };
+
+    private readonly Option<bool> _watch = new("--watch")
+    {
+        Description = "Also mirror a bucket through a watch, and compare it with the store. Works with --consistent.",
     };
 
     private readonly Option<int> _increments = new("--increments")
@@ -79,7 +85,7 @@ internal sealed class ChaosCommand : RootCommand
     public ChaosCommand()
         : base("Inject faults into node processes under load and check that no data is lost.")
     {
-        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
+        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -152,6 +158,8 @@ internal sealed class ChaosCommand : RootCommand
             : parse.GetValue(_increments) is < 100 or > 100_000 ? "--increments must be 100 to 100000."
             : consistent && (linked || parse.GetValue(_setTest) || parse.GetValue(_longValues) > 0)
                 ? "--consistent cannot be combined with --linked, --set-test or --long-values."
+            : parse.GetValue(_watch) && (linked || parse.GetValue(_setTest))
+                ? "--watch cannot be combined with --linked or --set-test."
             : !consistent && names?.Any(static n => IsSame(ClockSkewFault.Name, n)) == true ? $"The fault {ClockSkewFault.Name} needs --consistent."
             : names is [] ? "--faults requires at least one fault."
             : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"Unknown fault {unknown}; --help lists them."
@@ -171,6 +179,7 @@ internal sealed class ChaosCommand : RootCommand
             LinkedNodes = linked ? LinkedNodes : 0,
             Seed = seed,
             Faults = [.. Fault.All.Where(f => names?.Any(n => IsSame(f.Name, n)) ?? ((linked || !f.Link) && (consistent || !f.Clock)))],
+            Watch = parse.GetValue(_watch),
             Increments = parse.GetValue(_increments),
             Histories = Directory.CreateDirectory(folder).FullName,
             NodeProgram = parse.GetValue(_node)!,

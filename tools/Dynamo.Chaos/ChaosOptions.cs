@@ -29,6 +29,9 @@ internal sealed record ChaosOptions
     /// <summary>The number of increments in each counter test of a consistent run.</summary>
     public int Increments { get; init; }
 
+    /// <summary>Whether to check that mirrors which are fed by watches equal the store.</summary>
+    public bool Watch { get; init; }
+
     /// <summary>The directory for histories, logs and the report.</summary>
     public required string Histories { get; init; }
 

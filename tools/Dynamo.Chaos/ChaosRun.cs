@@ -1,6 +1,7 @@
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Checkers;
 using Dynamo.Chaos.Faults;
+using Dynamo.Chaos.Watching;
 using Dynamo.Core;
 using Dynamo.Testing.Load;
 
@@ -24,6 +25,7 @@ internal static class ChaosRun
             // A journal, two snapshots and the final conversion need more space than one database.
             diskMegabytes: options.Engine == "sqlite" ? 64 : 192, options.LinkedNodes);
         fleet.Engine = options.Engine;
+        fleet.Settings = WatchCheck.NodeSettings(options);
         var choices = Fault.Possible(options.Faults, fleet, log);
         int[] all = [.. Enumerable.Range(0, fleet.Count)];
         foreach (var node in all) fleet.Start(node);
@@ -38,6 +40,8 @@ internal static class ChaosRun
         using var sets = new SetLoad(fleet, Path.Combine(options.Histories, "sets.jsonl"));
         using var lists = new ListLoad(fleet, Path.Combine(options.Histories, "lists.jsonl"));
         using var freshKeys = new FreshKeyClients(fleet, owners, load, latest, LatestType, sets);
+        using var watches = new WatchCheck(options, fleet);
+        await watches.Start(cancel);
         load.Start(options.Seed, options.ClientProgram, run, options.LongValues);
         latest.Start(options.Seed + 500, null, run);
         sets.Start(options.Seed);
@@ -46,10 +50,11 @@ internal static class ChaosRun
         await Task.Delay(WarmUp, cancel);
         var nemesis = new Nemesis(fleet, choices, options.Seed, log);
         await nemesis.Run(TimeSpan.FromMinutes(options.Minutes) - WarmUp, cancel);
-        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), freshKeys.Stop());
+        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), freshKeys.Stop(), watches.StopWriting());
         log("rest       load has ended; waiting until hints are delivered, owners compared and tombstones reaped");
         var findings = new List<string>(nemesis.Findings);
         await ConvergenceWaiter.Until(fleet, findings, cancel);
+        findings.AddRange(await watches.Check(log, cancel));
         var rested = HistoryLine.Now;
         await load.ReadEverything();
         await latest.ReadEverything();

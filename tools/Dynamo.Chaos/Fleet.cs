@@ -77,6 +77,9 @@ internal sealed class Fleet : IDisposable
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; } = "sqlite";
 
+    /// <summary>Additional settings for the nodes that start from now on, as <c>key=value</c>.</summary>
+    public IReadOnlyList<string> Settings { get; set; } = [];
+
     /// <summary>The offset of each node's wall clock from its next start on.</summary>
     public TimeSpan[] ClockOffsets { get; }
 
@@ -341,6 +344,7 @@ internal sealed class Fleet : IDisposable
             "dynamo.tombstones.reap-after=5s",
             "dynamo.anti-entropy.round=30s",
             "dynamo.anti-entropy.after-return=5s",
+            .. Settings,
         ];
         return [_program, .. settings.SelectMany(static setting => (string[])["-D", setting])];
     }

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Faults;
+using Dynamo.Chaos.Watching;
 using Dynamo.Core;
 using Dynamo.Simulation.Linearizability;
 
@@ -17,6 +18,7 @@ internal static class ConsistentRun
     {
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
         fleet.Engine = options.Engine;
+        fleet.Settings = WatchCheck.NodeSettings(options);
         var choices = Fault.Possible(options.Faults, fleet, log);
         for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
         await fleet.WhenConnected(cancel);
@@ -29,6 +31,8 @@ internal static class ConsistentRun
         var withoutFaults = await calm.Result(cancel);
         log($"counter    {withoutFaults}");
 
+        using var watches = new WatchCheck(options, fleet, RegisterHttp.BucketType);
+        await watches.Start(cancel);
         var duration = TimeSpan.FromMinutes(options.Minutes);
         var nemesis = new Nemesis(fleet, choices, options.Seed, log);
         var counter = new CounterTest(http, fleet.Count, "counter-faults", options.Increments);
@@ -44,11 +48,12 @@ internal static class ConsistentRun
         finally
         {
             await stop.CancelAsync();
-            await load;
+            await Task.WhenAll(load, watches.StopWriting());
         }
 
         log("rest       load has ended; reading and overwriting every key through every node");
         List<string> findings = [.. nemesis.Findings, .. await UseEveryKey(http, fleet.Count, cancel)];
+        findings.AddRange(await watches.Check(log, cancel));
         var underFaults = await counter.Result(cancel);
         for (var node = 0; node < fleet.Count; node++)
             if (await fleet.Terminate(node) is not 0 and var code)
