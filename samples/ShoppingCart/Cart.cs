@@ -23,11 +23,11 @@ public sealed class Cart(IDynamoClient dynamo, string shopper)
     }
 
     /// <summary>Returns the products in the cart and their quantities.</summary>
-    public async Task<IEnumerable<KeyValuePair<string, int>>> Items()
+    public async Task<IEnumerable<KeyValuePair<string, int>>> Items(ReadOptions? options = null)
     {
-        var units = await _units.GetAsync();
+        var units = await _units.GetAsync(options);
         return units.Names(DataKind.Set).SelectMany(item => units.Set(item).Select(_ => item))
-            .Concat(await _legacy.Items())
+            .Concat(await _legacy.Items(options))
             .CountBy(static item => item).OrderBy(static item => item.Key, StringComparer.Ordinal);
     }
 }

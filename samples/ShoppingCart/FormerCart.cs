@@ -10,8 +10,8 @@ namespace ShoppingCart;
 /// </remarks>
 public sealed class FormerCart(IDynamoClient dynamo, string shopper)
 {
-    public async Task<IEnumerable<string>> Items() =>
-        (await dynamo.ReadAsync<Content>("carts", shopper))?.Lines.Values.OfType<string>() ?? [];
+    public async Task<IEnumerable<string>> Items(ReadOptions? options = null) =>
+        (await dynamo.ReadAsync<Content>("carts", shopper, options))?.Lines.Values.OfType<string>() ?? [];
 
     /// <summary>Removes one unit of an item. Returns false if the cart has none.</summary>
     public async Task<bool> Remove(string item)

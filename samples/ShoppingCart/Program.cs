@@ -31,6 +31,8 @@ app.MapGet("/name", static (HttpContext context) => context.Session.GetString("n
 app.MapPut("/name", static (string name, HttpContext context) => context.Session.SetString("name", name));
 
 app.MapGet("/cart", static (HttpContext context, IDynamoClient dynamo) => CartOf(context, dynamo).Items());
+app.MapGet("/cart/events", static (HttpContext context, IDynamoClient dynamo) =>
+    LiveCart.Stream(context, dynamo, NameOf(context)));
 app.MapPost("/cart", static async (string item, HttpContext context, IDynamoClient dynamo) =>
 {
     var cart = CartOf(context, dynamo);
