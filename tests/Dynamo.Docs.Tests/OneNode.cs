@@ -1,4 +1,5 @@
 using Dynamo.Actors.Testing;
+using Dynamo.Core;
 
 namespace Dynamo.Docs.Tests;
 
@@ -9,7 +10,12 @@ public sealed class OneNode : IAsyncLifetime
 
     public string Address => $"127.0.0.1:{_nodes.Endpoints[LoopbackCluster.Name(1)].Port}";
 
-    public Task InitializeAsync() => _nodes.StartAll();
+    public async Task InitializeAsync()
+    {
+        await _nodes.StartAll();
+        // The page on watches tells its reader to do this.
+        Assert.Equal("", await _nodes[1].SetProperties("prices", new BucketProperties { Watch = true }));
+    }
 
     public async Task DisposeAsync() => await _nodes.DisposeAsync();
 }
