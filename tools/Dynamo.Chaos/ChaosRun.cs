@@ -50,7 +50,8 @@ internal static class ChaosRun
         await Task.Delay(WarmUp, cancel);
         var nemesis = new Nemesis(fleet, choices, options.Seed, log);
         await nemesis.Run(TimeSpan.FromMinutes(options.Minutes) - WarmUp, cancel);
-        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), freshKeys.Stop(), watches.StopWriting());
+        await Task.WhenAll(load.Stop(), latest.Stop(), sets.Stop(), lists.Stop(), freshKeys.Stop());
+        await watches.StopWriting();
         log("rest       load has ended; waiting until hints are delivered, owners compared and tombstones reaped");
         var findings = new List<string>(nemesis.Findings);
         await ConvergenceWaiter.Until(fleet, findings, cancel);
