@@ -81,8 +81,8 @@ public sealed partial class DynamoSystem
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(store);
         // A host that supplies its own engine bypasses the configuration, where this is otherwise detected.
-        if (store is MemoryEngine && options.Settings.UnsyncedSetting is null)
-            options = options with { Settings = options.Settings with { UnsyncedSetting = "the memory engine" } };
+        if (store.UnsyncedSetting is { } unsynced && options.Settings.UnsyncedSetting is null)
+            options = options with { Settings = options.Settings with { UnsyncedSetting = unsynced } };
         // Loading an extension adds to the system's settings without a lock, so concurrent loads can lose defaults.
         _ = ClusterClientReceptionist.Get(system);
         var clock = new NodeClock(options.Time);

@@ -31,6 +31,8 @@ public sealed partial class MemoryEngine : IStorageEngine
 
     public string Name => "memory";
 
+    string? IStorageEngine.UnsyncedSetting => "the memory engine";
+
     public string? Error => null;
 
     public bool IsImmediate => true;

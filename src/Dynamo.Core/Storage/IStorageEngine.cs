@@ -12,6 +12,9 @@ public interface IStorageEngine : INodeStore, IDisposable
     /// <summary>The engine's name in the configuration, such as "sqlite", "buffered" or "memory".</summary>
     string Name { get; }
 
+    /// <summary>The setting because of which the engine does not sync to disk, or null if it does.</summary>
+    internal string? UnsyncedSetting => null;
+
     /// <summary>The current error, or null if the store is healthy. It is cleared when writes succeed again.</summary>
     string? Error { get; }
 

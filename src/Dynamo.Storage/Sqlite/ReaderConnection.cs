@@ -13,6 +13,12 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
+    private Statement AscendingScan => _scan ??= Prepare(
+        $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
+
+    private Statement DescendingScan => _descendingScan ??= Prepare(
+        $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) < (?1, ?2, ?3) ORDER BY p DESC, b DESC, n DESC");
+
     public IndexTable Index => field ??= new IndexTable(this);
 
     /// <summary>Reads a record.</summary>
@@ -65,9 +71,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <remarks>As in an ascending scan, only an intact row can end the range.</remarks>
     public IEnumerable<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before)
     {
-        var rows = _descendingScan ??= Prepare(
-            $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) < (?1, ?2, ?3) "
-            + "ORDER BY p DESC, b DESC, n DESC");
+        var rows = DescendingScan;
         rows.Bind(1, partition.Index).Bind(2, before.BucketUtf8).Bind(3, before.Name);
         using var reset = rows.ResetOnExit();
         Key? previous = null;
@@ -83,6 +87,23 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
                 throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
             previous = key;
             yield return (key, rows.Number(2) == (long)RowKind.Deleted);
+        }
+    }
+
+    /// <summary>Returns whether a row next to a missing key has a corrupt key, and collects such rows.</summary>
+    /// <remarks>A row keeps its place in the B-tree, so a search that its corrupt key misleads ends beside it.</remarks>
+    public bool HasCorruptNeighbor(PartitionId partition, Key key, CorruptKeys corruptKeys)
+    {
+        return StartsWithCorruptKey(AscendingScan) || StartsWithCorruptKey(DescendingScan);
+
+        bool StartsWithCorruptKey(Statement rows)
+        {
+            rows.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
+            using var reset = rows.ResetOnExit();
+            if (!rows.Step()) return false;
+            var at = new PartitionId(unchecked((int)rows.Number(8)));
+            return !Rows.IsIntact(rows, 2, at, rows.Bytes(0), rows.Bytes(1), out _, out _)
+                && corruptKeys.TryAdd(rows, partition);
         }
     }
 
@@ -163,8 +184,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     private IEnumerable<(Key Key, Statement Row, bool IsIntact)> ScanRecords(
         PartitionId partition, KeyRange range, CorruptKeys? corruptKeys)
     {
-        var rows = _scan ??= Prepare(
-            $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
+        var rows = AscendingScan;
         BindAfter(rows.Bind(1, partition.Index), range.After);
         if (range.BucketUtf8 is { } only) rows.Bind(2, only);
         using var reset = rows.ResetOnExit();

@@ -21,16 +21,48 @@ public sealed partial class SqliteEngine
         return rows;
     }
 
+    ulong INodeStore.DiscardStamp(PartitionId partition) => _discardStamps.Of(partition);
+
+    StoreRead INodeStore.ConfirmMissing(PartitionId partition, Key key)
+    {
+        try
+        {
+            return ScanRecords((reader, corrupt) => reader.HasCorruptNeighbor(partition, key, corrupt))
+                ? new StoreRead(StoreReadStatus.Failed, Error: $"A read in {partition} found a row with a corrupt key.")
+                : new StoreRead(StoreReadStatus.Missing);
+        }
+        catch (StoreFailedException fault)
+        {
+            return new StoreRead(StoreReadStatus.Failed, Error: fault.Message);
+        }
+    }
+
     // Rows with a corrupt key are left out of the result whether or not they can be deleted.
     private T ScanRecords<T>(Func<ReaderConnection, CorruptKeys, T> scan)
     {
         var corrupt = new CorruptKeys(_partitionCount);
         var page = Query(reader => scan(reader, corrupt));
-        if (corrupt.Found.Count == 0) return page;
-        List<CorruptKeyRow> deleted = [];
-        if (_writer.RunMaintenance(connection => deleted = corrupt.Found.FindAll(connection.Discard)) is not null) return page;
-        foreach (var row in deleted) _discarded.Enqueue((row.Partition, row.Key));
+        if (corrupt.Found.Count > 0) Discard(corrupt.Found);
         return page;
+    }
+
+    // Hint stamps serve as discard stamps too, because they never repeat.
+    private void Discard(List<CorruptKeyRow> rows)
+    {
+        List<CorruptKeyRow> deleted = [];
+        var error = _writer.RunMaintenance(connection =>
+        {
+            deleted = rows.FindAll(connection.Discard);
+            foreach (var row in deleted) connection.Apply(_discardStamps.Set(row.Partition, NextHintStamp()));
+        });
+        if (error is null)
+        {
+            foreach (var row in deleted) _discarded.Enqueue((row.Partition, row.Key));
+            return;
+        }
+
+        // The rows are still stored, so they are found again after a restart. They are unreadable all the same.
+        foreach (var row in rows) _discardStamps.Set(row.Partition, NextHintStamp());
     }
 
     // Status and metrics matter most when the store is damaged, so they fall back on the estimate.

@@ -31,7 +31,9 @@ public sealed partial class SqliteEngine : IStorageEngine
     private readonly RowCache _cache;
     private readonly Writer _writer;
     private readonly FormatMigrator _migrator;
+    private readonly DiscardStamps _discardStamps;
     private readonly bool _isBuffered;
+    private readonly bool _syncsToDisk;
     private readonly string _path;
     private ulong _lastHintStamp;
     private long _lastLargeId;
@@ -42,6 +44,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     {
         _lock = folderLock;
         _isBuffered = options.Buffer is not null;
+        _syncsToDisk = options.Sync == SyncMode.Full;
         _path = Path.Combine(options.Folder, FileName);
         long? scanned;
         using (var first = new Connection(_path, options, readOnly: false))
@@ -50,6 +53,7 @@ public sealed partial class SqliteEngine : IStorageEngine
             _lastHintStamp = (ulong)_lastLargeId;
             Schema.CheckMetadataEntries(first, _path);
             CorruptKeys.DiscardUnreachableHints(first);
+            _discardStamps = new DiscardStamps(first);
             _hintCounts = HintCounts.Read(first);
             _sizes = PartitionSizes.Read(first);
             scanned = FormatMigrator.ReadProgress(first);
@@ -67,6 +71,8 @@ public sealed partial class SqliteEngine : IStorageEngine
     public string Folder => Path.GetDirectoryName(_path)!;
 
     public string Name => _isBuffered ? "buffered" : "sqlite";
+
+    string? IStorageEngine.UnsyncedSetting => _syncsToDisk ? null : "SqliteOptions.Sync = Process";
 
     public int Backlog => _writer.Queue.Backlog;
 

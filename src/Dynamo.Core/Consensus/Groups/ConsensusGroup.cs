@@ -14,6 +14,7 @@ internal sealed class ConsensusGroup
     private readonly VoterDirectory _voters;
     private readonly GroupGauge _gauge;
     private readonly string _metadataName;
+    private readonly HandledDiscards _discards;
     private ConsensusTask? _transfer;
 
     public ConsensusGroup(
@@ -22,6 +23,7 @@ internal sealed class ConsensusGroup
     {
         (_node, _voters, _gauge, _metadataName) = (node, voters, gauge, type.GroupCell(partition));
         (Type, Id, State) = (type, new GroupId(type.Name, partition), state);
+        _discards = new HandledDiscards(node.Store, Id);
         Rows = new GroupRows(node, this);
         Acceptor = new Acceptor(node, this);
         Proposer = new Proposer(node, this);
@@ -112,7 +114,19 @@ internal sealed class ConsensusGroup
         ChangeRole(State.Adopt(configuration, _node.Voter));
     }
 
-    public void OnDamage() => ChangeRole(State.AfterDamage());
+    public void OnDamage()
+    {
+        ChangeRole(State.AfterDamage());
+        if (_discards.IsBehind) Save(State, [_discards.CatchUp()]);
+    }
+
+    /// <summary>Treats rows that the store has discarded as damage. Returns whether that ended the role.</summary>
+    public bool CheckDiscards()
+    {
+        var before = State.Report;
+        if (_discards.IsBehind) OnDamage();
+        return !ReferenceEquals(before, State.Report);
+    }
 
     /// <summary>Ends the current role, and begins that of the given state once it is durable.</summary>
     public void ChangeRole(GroupState state)

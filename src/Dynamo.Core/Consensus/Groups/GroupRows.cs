@@ -45,6 +45,9 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
             }
 
             if (DiscardedRows.Report(node.Self, node.Store, node.Effects).Contains(Partition)) group.OnDamage();
+
+            // Another state machine may have taken the report.
+            group.CheckDiscards();
             return keys;
         }
         catch (StoreFailedException fault)
@@ -83,7 +86,16 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     private ConsistentRow? Read(Key key, bool mayOmitValue, out bool isQueued, out bool isCorrupt)
     {
         var read = mayOmitValue ? node.Store.ReadOutline(Partition, key) : node.Store.Read(Partition, key);
+        if (read is { Status: StoreReadStatus.Missing, Queued: false }) read = node.Store.ConfirmMissing(Partition, key);
         (isQueued, isCorrupt) = (read.Queued, read.Status == StoreReadStatus.Corrupt);
+
+        // This follows the read, because another thread may discard the row at any time.
+        if (group.CheckDiscards())
+        {
+            isCorrupt = true;
+            return null;
+        }
+
         if (read.Status is StoreReadStatus.Found or StoreReadStatus.Missing) return ConsistentRow.Of(read.Stored);
 
         node.Effects.Observe(

@@ -119,7 +119,8 @@ internal sealed class GroupTable : ConsensusTask
         if (!IsLoaded) WakeAfter(RetryDelay);
         _voters.OnView();
         _departure.OnView();
-        foreach (var group in loaded) group.Resume();
+        foreach (var group in loaded)
+            if (!group.CheckDiscards()) group.Resume();
         _gauge.OnTimer();
         foreach (var report in DamageReports.ToArray()) OnRowDiscarded(report);
     }
