@@ -20,7 +20,7 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly NodeClock _clock;
     private readonly Action<EmbeddedNode, IReadOnlyList<StoreChange>> _wipeAndRestart;
     private readonly Effects _effects = new();
-    private readonly Dictionary<RequestId, Action<Outcome>> _clients = [];
+    private readonly Dictionary<RequestId, (Action<Outcome> Respond, ClientRequest? Request)> _clients = [];
     private readonly Thread _thread;
     private readonly bool _hasLog;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -123,7 +123,8 @@ internal sealed class EmbeddedNode : IDisposable
     public bool Request(ClientRequest request, Action<Outcome> respond)
     {
         // A watch has its own limit, because it waits for seconds without using the node.
-        if (request is WatchRequest) return Post(now => _clients[_node.Request(request, now, _effects)] = respond);
+        if (request is WatchRequest)
+            return Post(now => _clients[_node.Request(request, now, _effects)] = (respond, request));
         if (Interlocked.Increment(ref _inFlight) > _concurrencyLimit)
         {
             Interlocked.Decrement(ref _inFlight);
@@ -136,7 +137,7 @@ internal sealed class EmbeddedNode : IDisposable
         if (Post(now =>
             {
                 var id = _node.Request(request, now, _effects, arrival);
-                _clients[id] = Complete;
+                _clients[id] = (Complete, request);
                 Telemetry.Follow(id, activity);
             })) return true;
         activity?.Dispose();
@@ -160,7 +161,7 @@ internal sealed class EmbeddedNode : IDisposable
     }
 
     public bool SetProperties(string bucket, BucketProperties? properties, Action<Outcome> respond) =>
-        Post(now => _clients[_node.SetProperties(bucket, properties, now, _effects)] = respond);
+        Post(now => _clients[_node.SetProperties(bucket, properties, now, _effects)] = (respond, null));
 
     /// <summary>Queries the state machines on the node's thread.</summary>
     /// <exception cref="ObjectDisposedException">The node stopped before the query ran.</exception>
@@ -206,7 +207,8 @@ internal sealed class EmbeddedNode : IDisposable
         Telemetry.Dispose();
         _store.Dispose();
         SendRepliesOnly();
-        foreach (var respond in _clients.Values) respond(new NotReady($"{Self} was stopped."));
+        foreach (var (respond, request) in _clients.Values)
+            respond(ConsistentRequests.Interrupted(request, $"{Self} was stopped."));
         _clients.Clear();
     }
 
@@ -234,7 +236,8 @@ internal sealed class EmbeddedNode : IDisposable
     private void SendRepliesOnly()
     {
         foreach (var effect in _effects.List)
-            if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var respond)) respond(reply.Outcome);
+            if (effect is Effect.Reply reply && _clients.Remove(reply.Request, out var client))
+                client.Respond(reply.Outcome);
     }
 
     private bool Post(Action<Instant> input)
@@ -352,9 +355,9 @@ internal sealed class EmbeddedNode : IDisposable
                     var id = write.Id;
                     _store.Enqueue(write.Changes, result => Post(now => _node.OnWritten(id, result, now, _effects)), _failedTransactionsAtStep);
                     break;
-                case Effect.Reply reply when _clients.TryGetValue(reply.Request, out var respond):
+                case Effect.Reply reply when _clients.TryGetValue(reply.Request, out var client):
                     if (reply.Outcome is not Listing { Last: false }) _clients.Remove(reply.Request);
-                    respond(reply.Outcome);
+                    client.Respond(reply.Outcome);
                     break;
                 case Effect.StartOver over:
                     _wipeAndRestart(this, over.First);
@@ -378,7 +381,7 @@ internal sealed class EmbeddedNode : IDisposable
         if (Post(now =>
             {
                 listing.Request = _node.Request(request with { WaitsForReader = true }, now, _effects, arrival);
-                _clients[listing.Request] = respond;
+                _clients[listing.Request] = (respond, request);
                 Telemetry.Follow(listing.Request, activity);
             })) return listing;
         activity?.Dispose();

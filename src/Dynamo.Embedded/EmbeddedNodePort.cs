@@ -39,6 +39,8 @@ internal sealed class EmbeddedNodePort(
 
     public Task<Outcome> Execute(ClientRequest request) => Call((node, response) => node.Request(request, response));
 
+    bool INodePort.MayLackType(string name) => _node?.View is not { } view || view.Rings?.MayLackType(name) == true;
+
     public Overloaded? Refusal() => _node?.RejectIfFull();
 
     public async IAsyncEnumerable<Outcome> List(

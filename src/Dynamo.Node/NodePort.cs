@@ -24,8 +24,8 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
 
-    bool INodePort.MayLackType(string name) => _node.View.Rings is { } rings
-        && (rings.IsAsking || rings.NotServingError is not null || rings.CommittedTypes.ContainsKey(name));
+    bool INodePort.MayLackType(string name) => _node.View.Rings?.MayLackType(name) == true;
+
     public IEnumerable<string>? ConfiguredBuckets => _node.View.Properties.Keys;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
     Task<DynamoError?> INodePort.TrySetProperties(string bucket, BucketProperties? set) =>

@@ -31,7 +31,12 @@ internal static class ListRequests
     public static async Task<bool> Buckets(Frames frames, INodePort node, RpbListBucketsReq request, CancellationToken cancel)
     {
         if (!RiakNames.TryType(node, request.Type, out var type))
-            return await frames.Send(Reply.Error($"No bucket-type named '{request.Type.ToStringUtf8()}'")).ConfigureAwait(false);
+        {
+            var message = RiakNames.NotYetKnown(node, request.Type)?.Message
+                ?? $"No bucket-type named '{request.Type.ToStringUtf8()}'";
+            return await frames.Send(Reply.Error(message)).ConfigureAwait(false);
+        }
+
         var buffered = new RpbListBucketsResp();
         var bytes = 0;
         var typeScope = type.Name == TypedBucket.Default ? null : TypedBucket.OfType(type.Name);

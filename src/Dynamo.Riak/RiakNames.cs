@@ -19,7 +19,8 @@ internal static class RiakNames
         var typeName = TypedBucket.Default;
         if (!IsDefault(type))
         {
-            if (!TryType(node, type, out var found)) return new DynamoError(ErrorCode.NotFound, "no_type");
+            if (!TryType(node, type, out var found))
+                return NotYetKnown(node, type) ?? new DynamoError(ErrorCode.NotFound, "no_type");
             typeName = found.Name;
         }
 
@@ -44,6 +45,11 @@ internal static class RiakNames
         return PercentEncoding.TryDecodeUtf8(raw.Span, out var name)
             && node.BucketTypes.TryGetValue(name, out type!) && type.IsActive;
     }
+
+    /// <summary>Returns the error for a type that was not found but may exist, or null if it does not exist.</summary>
+    public static DynamoError? NotYetKnown(INodePort node, ByteString type) => node.MayLackType(type.ToStringUtf8())
+        ? new DynamoError(ErrorCode.Unavailable, BucketTypes.NotYetKnownMessage(node.Self, type.ToStringUtf8()))
+        : null;
 
     private static bool IsDefault(ByteString type) => type.IsEmpty || type == Default;
 

@@ -56,6 +56,11 @@ internal sealed partial class FakeNode : INodePort
 
     public string? StorageError { get; set; }
 
+    /// <summary>Whether the node has yet to learn the cluster's bucket types.</summary>
+    public bool IsBehind { get; set; }
+
+    bool INodePort.MayLackType(string name) => IsBehind;
+
     /// <summary>The reason why the node is not serving; empty while it is.</summary>
     public string Absence { get; set; } = "";
 

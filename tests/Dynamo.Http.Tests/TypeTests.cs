@@ -1,4 +1,6 @@
 using Dynamo.Core;
+using Dynamo.Riak;
+using Google.Protobuf;
 
 namespace Dynamo.Http.Tests;
 
@@ -6,6 +8,23 @@ namespace Dynamo.Http.Tests;
 public sealed class TypeTests
 {
     private const string Json = "Content-Type: application/json";
+
+    [Fact]
+    public async Task A_node_that_is_behind_does_not_report_a_key_of_an_unknown_type_as_absent()
+    {
+        const string path = "/types/accounts/buckets/b/keys/k";
+        await using var service = await Service.Start();
+        service.Node.IsBehind = true;
+        var (status, body) = Of(await service.Request("GET", path));
+        Assert.Equal(503, status);
+        Assert.StartsWith("node1 does not know the bucket type accounts yet.", body);
+        var overProtobuf = RiakNames.Bucket(
+            service.Node, ByteString.CopyFromUtf8("accounts"), ByteString.CopyFromUtf8("b"), out _);
+        Assert.Equal(body.TrimEnd(), overProtobuf?.Message);
+
+        service.Node.IsBehind = false;
+        Assert.Equal((404, "Unknown bucket type: accounts\n"), Of(await service.Request("GET", path)));
+    }
 
     [Fact]
     public async Task A_type_is_created_activated_used_and_changed()

@@ -5,7 +5,7 @@ internal static class ConsistentRequests
 {
     /// <summary>Returns the outcome of a request that a stopping node accepted but did not respond to.</summary>
     /// <remarks>A consistent write may have begun, and <see cref="NotReady"/> would let the client resend it.</remarks>
-    public static Outcome Interrupted(ClientRequest request, string reason) => request is ConsistentWriteRequest
+    public static Outcome Interrupted(ClientRequest? request, string reason) => request is ConsistentWriteRequest
         ? new Unavailable(QuorumKind.PW, 1, 0, MayTakeEffect: true)
         : new NotReady(reason);
 
@@ -14,6 +14,7 @@ internal static class ConsistentRequests
     {
         if (request is AcceptLossRequest { Type: var name })
             return view.ConsistentTypes.ContainsKey(name) ? null
+                : view.Rings?.MayLackType(name) == true ? new NotReady(BucketTypes.NotYetKnownMessage(view.Self, name))
                 : new BadRequest($"{name} is not a consistent bucket type.");
         var bucket = DataBucket.WithoutMarker(BucketTypes.BucketOf(request));
         if (!TypedBucket.IsTyped(bucket) || !view.PropertiesOf(bucket).Consistent)

@@ -48,6 +48,10 @@ public static partial class BucketTypes
     /// <summary>Returns the error message for a type that does not exist or is not active.</summary>
     internal static string UnknownTypeMessage(string type) => $"Unknown bucket type: {type}";
 
+    /// <summary>Returns the error message for a type that may exist although a node does not know it.</summary>
+    internal static string NotYetKnownMessage(NodeId node, string type) =>
+        $"{node} does not know the bucket type {type} yet. Try again, or use another node.";
+
     /// <summary>Checks whether a type can be created. An inactive type may be created again.</summary>
     internal static DynamoError? ValidateNew(string type, ImmutableSortedDictionary<string, BucketType> existing) =>
         TypedBucket.ValidateType(type)
@@ -58,9 +62,11 @@ public static partial class BucketTypes
     internal static Outcome? Reject(ClientRequest request, ClusterView view)
     {
         var bucket = DataBucket.WithoutMarker(BucketOf(request));
-        return TypedBucket.IsTyped(bucket) && !IsActive(bucket, view.Properties)
-            ? new BadRequest(UnknownTypeMessage(TypedBucket.TypeOf(bucket)))
-            : null;
+        if (!TypedBucket.IsTyped(bucket) || IsActive(bucket, view.Properties)) return null;
+        var type = TypedBucket.TypeOf(bucket);
+        return view.Rings?.MayLackType(type) == true
+            ? new NotReady(NotYetKnownMessage(view.Self, type))
+            : new BadRequest(UnknownTypeMessage(type));
     }
 
     /// <summary>Returns the bucket or type that a request names, or "" if it names none.</summary>

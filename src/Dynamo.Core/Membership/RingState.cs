@@ -97,6 +97,9 @@ public sealed record RingState(
     /// <summary><see cref="Absence"/> as an error, or null if this node serves requests.</summary>
     internal DynamoError? NotServingError => Absence.Length == 0 ? null : new(ErrorCode.Unavailable, Absence);
 
+    /// <summary>Returns whether a bucket type that is not active here may exist, because this node is behind.</summary>
+    internal bool MayLackType(string name) => IsAsking || Absence.Length > 0 || CommittedTypes.ContainsKey(name);
+
     /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;
 

@@ -159,7 +159,7 @@ internal sealed class Dispatcher : IAsyncDisposable
 
     // A client takes a 404 to mean that its key is absent, which a node that has just lost its disk cannot know.
     private static Task RejectType(HttpRequestContext ctx, DynamoError unknown) => ctx.Node.MayLackType(ctx.Type)
-        ? HttpResponses.Text(ctx, 503, $"{ctx.Node.Self} does not know the bucket type {ctx.Type} yet. Try again, or use another node.")
+        ? HttpResponses.Text(ctx, 503, BucketTypes.NotYetKnownMessage(ctx.Node.Self, ctx.Type))
         : HttpResponses.Error(ctx, 404, unknown);
 
     // The console's files hold no data and need no token. The page sends one with its API requests.

@@ -202,6 +202,42 @@ public sealed class ConsistentKeyTests
     }
 
     [Fact]
+    public void Values_that_expire_much_later_do_not_keep_a_tombstone_from_being_reaped()
+    {
+        var c = new ConsistentCluster(nodes: 1, nVal: 1);
+        var (node, partition) = (c.Cluster.Nodes[0], c.Cluster.Ring.PartitionOf(Alice));
+        var leases = Enumerable.Range(0, int.MaxValue).Select(static i => KeyOf($"k{i}"))
+            .Where(key => c.Cluster.Ring.PartitionOf(key) == partition).Take(10_001).ToList();
+        Assert.IsType<Stored>(c.Cluster.Execute(node, Write("a", key: leases[0], ttl: TimeSpan.FromDays(30))));
+        var row = c.RowAt(node, leases[0]).ToStored();
+        c.Cluster.Store(node).Enqueue(
+            [.. leases.Select(key => new StoreChange.PutRecord(partition, key, row))], static _ => { });
+        c.Restart(node);
+        c.Run(30);
+
+        c.Put(node, "a");
+        c.Put(node, null);
+
+        c.RunUntil(() => !c.RowAt(node).Exists);
+    }
+
+    [Fact]
+    public void A_write_in_flight_when_its_coordinator_stops_has_an_unknown_outcome()
+    {
+        var c = new ConsistentCluster();
+        c.Put(c.Owners[0], "a");
+        c.Cluster.Wire = static (_, _, message) => message is not PaxosReply;
+        Assert.Empty(c.Cluster.Begin(c.Owners[0], Write("b")));
+        c.Run(0.01);
+
+        var effects = new Effects();
+        c.Cluster.Machine(c.Owners[0]).Stop(c.Cluster.Now, effects);
+
+        var outcome = Assert.Single(effects.List.OfType<Effect.Reply>()).Outcome;
+        Assert.True(outcome is Unavailable { MayTakeEffect: true } or TimedOut { MayTakeEffect: true }, $"{outcome}");
+    }
+
+    [Fact]
     public void Anti_entropy_and_replica_puts_do_not_change_a_consistent_row()
     {
         var c = new ConsistentCluster();

@@ -142,6 +142,48 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void Accepting_a_loss_again_does_not_restart_a_recovery_that_is_still_copying()
+    {
+        var c = new ConsistentCluster();
+        var (at, partition) = (c.Owners[0], c.Cluster.Ring.PartitionOf(Alice));
+        c.Put(at, "survivor");
+        c.Run(0.1);
+        c.Restart(c.Owners[0], wipe: true);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Run(30);
+        c.Cluster.Wire = static (_, _, message) => message is not RowsReply;
+        Assert.IsType<NotReady>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
+        var forced = c.ReportAt(at, partition)!.Configuration;
+        Assert.True(forced.IsForced);
+
+        Assert.IsType<NotReady>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
+
+        Assert.Equal(forced, c.ReportAt(at, partition)!.Configuration);
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.Settle();
+        Assert.Equal("survivor", c.Read(at));
+    }
+
+    [Fact]
+    public void A_wiped_node_is_not_ready_for_a_type_until_it_knows_whether_the_type_exists()
+    {
+        var c = new ConsistentCluster();
+        var (wiped, unknown) = (c.Owners[0], Core.Key.Of("unknown", "b", "k"));
+        c.Cluster.Wire = (from, to, _) => to != wiped || from == wiped;
+        c.Restart(wiped, wipe: true);
+        c.Run(0.1);
+
+        ClientRequest[] requests =
+            [new GetRequest(Alice, GetOptions.None), Write("a"), new AcceptLossRequest(ConsistentCluster.Type)];
+        Assert.All(requests, request => Assert.IsType<NotReady>(c.Cluster.Execute(wiped, request)));
+
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.Settle();
+        c.Put(wiped, "a");
+        Assert.IsType<BadRequest>(c.Cluster.Get(wiped, unknown));
+    }
+
+    [Fact]
     public void Accepting_a_loss_leaves_intact_groups_alone()
     {
         var c = new ConsistentCluster();
