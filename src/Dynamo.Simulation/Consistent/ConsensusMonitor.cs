@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Dynamo.Core;
 
 namespace Dynamo.Simulation;
@@ -65,7 +66,7 @@ internal sealed class ConsensusMonitor(Simulator simulator)
             && StateOf(node, partition) is { Report.Role: GroupRole.Active, Next.Value: null } state
             && state.Report.Configuration.Epoch == latest.Epoch && node.Machine?.View?.VoterId == voter.Id);
 
-    private IEnumerable<NodeId> OwnersOf(PartitionId partition) =>
+    private ImmutableArray<NodeId> OwnersOf(PartitionId partition) =>
         simulator.Ring.PreferenceList(partition, simulator.Environment.ConsistentNVal);
 
     private GroupConfiguration? LatestOf(PartitionId partition) => simulator.Present
