@@ -18,7 +18,8 @@ public class LinearizabilityModelTests
             var (moved, shift) = (random.Below(history.Count), random.Below(120) - 60);
             history[moved] = history[moved] with
             {
-                Began = history[moved].Began + shift, Ended = history[moved].Ended + shift,
+                Began = history[moved].Began + shift,
+                Ended = history[moved].Ended + shift,
             };
             var expected = HasOrder([.. history.Where(static o => o.Outcome != RegisterOutcome.NotApplied)], 0, 0);
 

@@ -60,14 +60,16 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _rest = new("--rest")
     {
-        Description = "Disk idle time before latency comparisons: 0 to 3600. Default: 180, or 10 with --quick.", HelpName = "SECONDS",
+        Description = "Disk idle time before latency comparisons: 0 to 3600. Default: 180, or 10 with --quick.",
+        HelpName = "SECONDS",
     };
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
     private readonly Option<string?> _out = new("--out") { Description = "Write the JSON report to this file.", HelpName = "FILE" };
     private readonly Option<string?> _data = new("--data")
     {
-        Description = "A directory on the disk to measure. Default: artifacts/bench.", HelpName = "FOLDER",
+        Description = "A directory on the disk to measure. Default: artifacts/bench.",
+        HelpName = "FOLDER",
     };
 
     private readonly Option<string[]> _beside = new("--beside")

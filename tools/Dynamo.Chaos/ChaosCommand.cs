@@ -61,23 +61,27 @@ internal sealed class ChaosCommand : RootCommand
 
     private readonly Option<int> _increments = new("--increments")
     {
-        Description = "The increments in each counter test of --consistent: 100 to 100000.", DefaultValueFactory = static _ => 10_000,
+        Description = "The increments in each counter test of --consistent: 100 to 100000.",
+        DefaultValueFactory = static _ => 10_000,
     };
 
     private readonly Option<int> _longValues = new("--long-values")
     {
-        Description = "Make one HTTP put in 16 up to this large: 0 to 500000.", HelpName = "BYTES",
+        Description = "Make one HTTP put in 16 up to this large: 0 to 500000.",
+        HelpName = "BYTES",
     };
 
     private readonly Option<string> _engine = new Option<string>("--engine")
     {
-        Description = "The nodes' storage engine.", DefaultValueFactory = static _ => "sqlite",
+        Description = "The nodes' storage engine.",
+        DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "akka-persistence");
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
     private readonly Option<string?> _histories = new("--keep-histories")
     {
-        Description = "Directory for histories, logs and the report. Default: a new one in artifacts/chaos.", HelpName = "FOLDER",
+        Description = "Directory for histories, logs and the report. Default: a new one in artifacts/chaos.",
+        HelpName = "FOLDER",
     };
 
     private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _client = new("--client-program") { Hidden = true };

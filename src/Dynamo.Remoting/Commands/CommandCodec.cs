@@ -162,11 +162,15 @@ internal static class CommandCodec
                 new Delete(delete.Key) { Context = OrDefault(delete.Context), Options = delete.Options },
             (BodyKind.Complete, ConsistentWriteRequest { Value: { } value } write) => new Put(write.Key, value)
             {
-                Condition = write.Condition, Context = OrDefault(write.Context), Options = write.Options,
+                Condition = write.Condition,
+                Context = OrDefault(write.Context),
+                Options = write.Options,
             },
             (BodyKind.Complete, ConsistentWriteRequest write) => new Delete(write.Key)
             {
-                Condition = write.Condition, Context = OrDefault(write.Context), Options = write.Options,
+                Condition = write.Condition,
+                Context = OrDefault(write.Context),
+                Options = write.Options,
             },
             (BodyKind.Complete, IncrementRequest { Key.IsData: false } increment) =>
                 new Increment(increment.Key, increment.Delta) { Options = increment.Options },

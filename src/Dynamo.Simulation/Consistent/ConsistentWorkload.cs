@@ -52,7 +52,11 @@ internal sealed class ConsistentWorkload
             RegisterOperation? ended = null;
             var operation = new RegisterOperation
             {
-                Id = _history.Count + 1, Key = key, Action = action, Ttl = ttl, Began = _simulator.Now,
+                Id = _history.Count + 1,
+                Key = key,
+                Action = action,
+                Ttl = ttl,
+                Began = _simulator.Now,
             };
             SimulatedNode[] members = [.. _simulator.Members];
             Send("end", members[_random.Below(members.Length)], operation, default, (result, _) => ended = result);

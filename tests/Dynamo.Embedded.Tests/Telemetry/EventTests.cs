@@ -85,7 +85,10 @@ public class EventTests
         var all = new System.Collections.Concurrent.ConcurrentQueue<NodeEvent>();
         var options = new EmbeddedOptions
         {
-            Nodes = 1, Partitions = 8, HttpPort = 0, Log = all.Enqueue,
+            Nodes = 1,
+            Partitions = 8,
+            HttpPort = 0,
+            Log = all.Enqueue,
             Settings = NodeSettings.Standard with { MaxRequestsInFlight = 1, MinRequestsInFlight = 1 },
         };
         await using var cluster = await EmbeddedCluster.StartAsync(options);

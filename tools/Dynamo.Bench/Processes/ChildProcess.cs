@@ -24,7 +24,9 @@ internal sealed class ChildProcess : IAsyncDisposable
         {
             StartInfo = new ProcessStartInfo(command[0], command.Skip(1))
             {
-                RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
             },
         };
         if (variable is { } set) _process.StartInfo.Environment[set.Name] = set.Value;

@@ -83,7 +83,8 @@ internal sealed class PacketSwitch : IDisposable
         {
             Kernel.SetRealTimePriority();
             loop();
-        }) { IsBackground = true, Name = "switch" };
+        })
+        { IsBackground = true, Name = "switch" };
         _threads.Add(thread);
         thread.Start();
     }
