@@ -142,6 +142,27 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void Repeating_a_request_that_has_time_for_only_one_survey_accepts_the_loss()
+    {
+        var c = new ConsistentCluster();
+        var (at, partition) = (c.Owners[0], c.Cluster.Ring.PartitionOf(Alice));
+        c.Put(at, "survivor");
+        c.Run(0.1);
+        c.Restart(c.Owners[0], wipe: true);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Run(30);
+        var request = new AcceptLossRequest(ConsistentCluster.Type, NodeSettings.Standard.ReplicaTimeout);
+        Assert.IsType<NotReady>(c.Cluster.Execute(at, request));
+        Assert.False(c.ReportAt(at, partition)!.Configuration.IsForced);
+
+        Assert.IsType<NotReady>(c.Cluster.Execute(at, request));
+
+        c.Run(10);
+        Assert.IsType<Stored>(c.Cluster.Execute(at, request));
+        Assert.Equal("survivor", c.Read(at));
+    }
+
+    [Fact]
     public void Accepting_a_loss_again_does_not_restart_a_recovery_that_is_still_copying()
     {
         var c = new ConsistentCluster();

@@ -7,6 +7,7 @@ internal sealed class GroupTable : ConsensusTask
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, ConsensusGroup?[]> _byType = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<int, int>> _unconfirmedLosses = new(StringComparer.Ordinal);
     private readonly ConsensusDeparture _departure;
     private readonly VoterDirectory _voters;
     private readonly GroupGauge _gauge;
@@ -71,7 +72,7 @@ internal sealed class GroupTable : ConsensusTask
                 Node.Write([], () => Node.Send(from, reply));
                 break;
             case AcceptLoss accept when IsLoaded && Node.View.ConsistentTypes.TryGetValue(accept.Type, out var type):
-                new LossRecovery(Node, type, accept).OnTimer();
+                new LossRecovery(Node, type, accept, _unconfirmedLosses).OnTimer();
                 break;
             case AcceptLoss accept:
                 Node.Send(from, new ForwardReply(accept.Id, LossRecovery.NotLoaded(Node.Self)));

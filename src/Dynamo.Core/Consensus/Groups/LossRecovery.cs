@@ -4,8 +4,12 @@ namespace Dynamo.Core;
 /// <remarks>
 /// It surveys all members, forces a configuration on each lost group, and repeats the survey until every group serves.
 /// A forced configuration merges the rows of all members, so it loses only what none of them has.
+/// A request may be too short for the two surveys that prove a loss, so one that times out leaves its findings in
+/// <c>unconfirmed</c>, by type. The next request takes them when it starts, so the two surveys never overlap.
 /// </remarks>
-internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, AcceptLoss request) : ConsensusTask(node)
+internal sealed class LossRecovery(
+    ConsensusNode node, ConsistentType type, AcceptLoss request, Dictionary<string, Dictionary<int, int>> unconfirmed)
+    : ConsensusTask(node)
 {
     private static readonly Instant EpochOrigin = new(1_767_225_600_000_000); // 2026-01-01T00:00:00Z
 
@@ -13,7 +17,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
     // By partition: the epoch in which the previous survey found the group lost.
-    private readonly Dictionary<int, int> _lostIn = [];
+    private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found : [];
     private int _firstPartition;
     private int _notServing;
     private int _timeouts;
@@ -31,6 +35,7 @@ internal sealed class LossRecovery(ConsensusNode node, ConsistentType type, Acce
         }
         else if (Node.Now >= _deadline)
         {
+            unconfirmed[type.Name] = _lostIn;
             Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request."));
         }
         else
