@@ -76,7 +76,10 @@ internal sealed class ConsistentRun
     private string? Recover()
     {
         // Delayed messages may still be in flight, and writes with an unknown outcome may still take effect.
-        _simulator.Run((long)Environment.LongDelay.TotalMicroseconds);
+        // That includes the requests that a pause has held back, whose timeout starts when they arrive.
+        var held = _workload.LastPauseEnd - _simulator.Now;
+        if (held > 0) held += (long)Environment.Settings.RequestTimeout.TotalMicroseconds;
+        _simulator.Run(Math.Max(held, (long)Environment.LongDelay.TotalMicroseconds));
         _faults.RepairClocks();
         if (!_simulator.Poll(() => _faults.MembershipChangesDone && _simulator.HasOneRing, () => _simulator.TransfersLeft))
             return $"The ring is not settled after everything healed: {_simulator.DescribeRings()}; {_groups.Describe()}.";

@@ -33,6 +33,10 @@ internal sealed class ConsistentWorkload
     /// <summary>Every operation that has begun, in the order of the ids, which start at 1.</summary>
     public IReadOnlyList<RegisterOperation> History => _history;
 
+    /// <summary>The latest end of any pause that began while clients were running.</summary>
+    /// <remarks>Input that a paused node has held back arrives at that time, even if the pause is cut short.</remarks>
+    public long LastPauseEnd { get; private set; }
+
     public static Key KeyOf(string name) => Key.Of(BucketType, "registers", name);
 
     /// <summary>Runs new clients until they have completed some operations; returns false if one never ends.</summary>
@@ -41,7 +45,11 @@ internal sealed class ConsistentWorkload
         _left = operations;
         var maxTtl = (int)_simulator.Environment.LongestTtl.TotalMilliseconds;
         for (var i = 1; i <= _simulator.Environment.Clients; i++) Continue($"c{i}", new RegisterClient(_random, maxTtl));
-        return _simulator.Run(SafetyLimit, () => _left == 0 && _inFlight == 0);
+        return _simulator.Run(SafetyLimit, () =>
+        {
+            foreach (var node in _simulator.Nodes) LastPauseEnd = Math.Max(LastPauseEnd, node.PausedUntil);
+            return _left == 0 && _inFlight == 0;
+        });
     }
 
     /// <summary>Repeats an unconditional operation until it succeeds; returns null if it never does.</summary>
