@@ -5,6 +5,6 @@ internal sealed class UnixFactAttribute : FactAttribute
 {
     public UnixFactAttribute()
     {
-        if (OperatingSystem.IsWindows()) Skip = "Requires Unix file modes, signals or a POSIX shell.";
+        if (OperatingSystem.IsWindows()) Skip = "Needs Unix file modes, signals or a POSIX shell.";
     }
 }

@@ -151,7 +151,7 @@ public sealed class ClockWatch
 
     private sealed class Member
     {
-        /// <summary>How far its clock is ahead of this node's; null until measured.</summary>
+        /// <summary>The offset of its clock from this node's, positive if ahead; null until measured.</summary>
         public TimeSpan? Ahead { get; set; }
         public RoundTripEstimator Distance { get; } = new();
         public bool IsSkewed { get; set; }

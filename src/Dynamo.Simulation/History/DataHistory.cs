@@ -34,7 +34,7 @@ internal sealed class DataOperation
     /// <summary>The response whose context was sent with the request; null if there was none.</summary>
     public ObservedData? Given { get; init; }
 
-    /// <summary>How many nodes must hold an update durably before it is acknowledged.</summary>
+    /// <summary>The number of nodes that must hold an update durably before it is acknowledged.</summary>
     public int RequiredCopies { get; init; }
 
     /// <inheritdoc cref="Operation.Owners"/>

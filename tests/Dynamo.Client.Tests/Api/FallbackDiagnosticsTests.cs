@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Client.Tests.Api;
 
-/// <summary>What an application's health check and log report about a fallback.</summary>
+/// <summary>The health status and log events of a client that uses its fallback contacts.</summary>
 [Trait("Speed", "Slow")]
 public sealed class FallbackDiagnosticsTests
 {

@@ -4,7 +4,7 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Client.Tests.Api;
 
-/// <summary>What updates, merges and writes keep of the values that they replace.</summary>
+/// <summary>The expiry, metadata and index fields that updates, merges and writes preserve.</summary>
 public sealed class UpdateTests(SharedCluster shared) : IClassFixture<SharedCluster>
 {
     private static readonly PutOptions OneHour = new() { Ttl = TimeSpan.FromHours(1) };
