@@ -80,9 +80,12 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await UntilRunningNodesAreConnected();
     }
 
+    /// <summary>Supplies the nodes' stores in place of memory engines. The caller disposes them.</summary>
+    public Func<int, IStorageEngine>? OpenStore { get; set; }
+
     public async Task<DynamoSystem> Start(int number)
     {
-        var node = await Start(number, StoreOf(number), Endpoints[Name(number)]);
+        var node = await Start(number, OpenStore?.Invoke(number) ?? StoreOf(number), Endpoints[Name(number)]);
         lock (_lock) _nodes[Name(number)] = node;
         return node;
     }

@@ -113,7 +113,8 @@ public sealed class PackageFixture : IAsyncLifetime
     private async Task<string> BuildShop()
     {
         var project = Path.Combine(Folder, "shop");
-        foreach (var file in (string[])["Program.cs", "Cart.cs", "FormerCart.cs", "Order.cs", "Stock.cs", "appsettings.json", "wwwroot/index.html"])
+        var sources = new DirectoryInfo(Path.Combine(Checkout, "samples", "ShoppingCart")).GetFiles("*.cs");
+        foreach (var file in sources.Select(static source => source.Name).Concat(["appsettings.json", "wwwroot/index.html"]))
         {
             Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(project, file))!);
             File.Copy(Path.Combine(Checkout, "samples", "ShoppingCart", file), Path.Combine(project, file));

@@ -11,6 +11,12 @@ internal sealed record ValueEdit
     private const string Usage = "The body must be a JSON object with any of context, base, value, content_type, "
         + "content_encoding, metadata, index, links and ttl.";
 
+    private static readonly JsonSerializerOptions JsonOptions = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    };
+
     /// <summary>The causal context of the versions to replace.</summary>
     public byte[]? Context { get; init; }
 
@@ -45,7 +51,7 @@ internal sealed record ValueEdit
         edit = null!;
         try
         {
-            edit = JsonSerializer.Deserialize(json, ValueEditJson.Default.ValueEdit)!;
+            edit = JsonSerializer.Deserialize<ValueEdit>(json, JsonOptions)!;
             return edit is null ? DynamoError.Invalid(Usage) : null;
         }
         catch (JsonException ex)
@@ -143,9 +149,3 @@ internal sealed record ValueEdit
         else metadata[StoredHeader.LatinEntry] = rest;
     }
 }
-
-[JsonSerializable(typeof(ValueEdit))]
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
-internal sealed partial class ValueEditJson : JsonSerializerContext;

@@ -3,36 +3,57 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Dynamo.Coordination;
 using Dynamo.Core;
+using Dynamo.Storage;
 
 namespace Dynamo.Client.Tests.Consistent;
 
 /// <summary>Conditional commands and leases on nodes that are reached over the network.</summary>
 [Trait("Speed", "Slow")]
-public sealed class RemoteConditionTests(ActorApiCluster cluster) : IClassFixture<ActorApiCluster>
+public sealed class RemoteConditionTests : IAsyncLifetime
 {
+    private readonly ActorApiCluster _cluster = new();
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("dynamo-");
+    private readonly List<SqliteEngine> _stores = [];
+
+    public Task InitializeAsync()
+    {
+        // Consistent types need stores that sync to disk.
+        foreach (var name in (string[])["1", "2", "3"])
+            _stores.Add(SqliteEngine.Open(new SqliteOptions { Folder = _data.CreateSubdirectory(name).FullName }));
+        _cluster.Nodes.OpenStore = number => _stores[number - 1];
+        return _cluster.InitializeAsync();
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _cluster.DisposeAsync();
+        foreach (var store in _stores) store.Dispose();
+        _data.Delete(recursive: true);
+    }
+
     [Fact]
     public async Task Conditions_hold_on_every_route_and_a_lease_connects_to_its_contacts()
     {
         using var timeout = new CancellationTokenSource(ActorApiCluster.Timeout);
         // Creation is rejected until the members have agreed on the protocol level.
-        while (await cluster.Nodes[1].SetProperties(TypedBucket.OfType("locks"), ConsistentCluster.Properties) != "")
+        while (await _cluster.Nodes[1].SetProperties(TypedBucket.OfType("locks"), ConsistentCluster.Properties) != "")
             await Task.Delay(100, timeout.Token);
         foreach (var route in Enum.GetValues<Route>())
         {
             var key = Key.Of("locks", "b", $"{route}");
-            while (await cluster.Ask(route, new Get(key)) is { IsSuccess: false }) await Task.Delay(100, timeout.Token);
+            while (await _cluster.Ask(route, new Get(key)) is { IsSuccess: false }) await Task.Delay(100, timeout.Token);
             var create = new Put(key, new Value { Body = "1"u8.ToArray() }) { Condition = WriteCondition.Absent };
-            var created = await cluster.Ask(route, create);
+            var created = await _cluster.Ask(route, create);
             Assert.Equal(WriteCondition.Absent, Assert.IsType<Put>(created.Command).Condition);
-            Assert.Equal(new ConditionFailed(KeyExists: true), (await cluster.Ask(route, create)).Outcome);
+            Assert.Equal(new ConditionFailed(KeyExists: true), (await _cluster.Ask(route, create)).Outcome);
             var delete = new Delete(key) { Condition = WriteCondition.Unchanged, Context = created.Context };
-            Assert.IsType<Stored>((await cluster.Ask(route, delete)).Outcome);
-            Assert.Equal(new ConditionFailed(KeyExists: false), (await cluster.Ask(route, delete)).Outcome);
+            Assert.IsType<Stored>((await _cluster.Ask(route, delete)).Outcome);
+            Assert.Equal(new ConditionFailed(KeyExists: false), (await _cluster.Ask(route, delete)).Outcome);
         }
 
         var config = ConfigurationFactory.ParseString($"""
             akka.loglevel = ERROR
-            dynamo.lease.contacts = ["{cluster.Nodes[1].Address}", "{cluster.Nodes[2].Address}"]
+            dynamo.lease.contacts = ["{_cluster.Nodes[1].Address}", "{_cluster.Nodes[2].Address}"]
             """);
         using var system = ActorSystem.Create("leases", config.WithFallback(DynamoLease.DefaultConfig()));
         var lease = LeaseProvider.Get(system).GetLease("sbr", DynamoLease.ConfigPath, "ann");
