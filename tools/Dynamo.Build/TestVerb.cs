@@ -42,8 +42,9 @@ internal static class TestVerb
         var foreground = new ConcurrentQueue<Project>([.. Take(Order, tests), .. tests]);
         Task.WaitAll(
         [
-            StartWorker(background, options, total, ProcessPriorityClass.BelowNormal),
-            .. Enumerable.Range(0, ParallelProjects).Select(_ => StartWorker(foreground, options, total, null)),
+            StartWorker([background], options, total, ProcessPriorityClass.BelowNormal),
+            .. Enumerable.Range(0, ParallelProjects)
+                .Select(_ => StartWorker([foreground, background], options, total, null)),
         ]);
         if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
         total.Print();
@@ -59,12 +60,15 @@ internal static class TestVerb
     }
 
     private static Task StartWorker(
-        ConcurrentQueue<Project> queue, TestOptions options, Tally total, ProcessPriorityClass? priority) =>
+        ConcurrentQueue<Project>[] queues, TestOptions options, Tally total, ProcessPriorityClass? priority) =>
         Task.Factory.StartNew(
             () =>
             {
-                while (queue.TryDequeue(out var project))
-                    total.Add(project, TestProject.Run(project, options.Expression, priority));
+                foreach (var queue in queues)
+                {
+                    while (queue.TryDequeue(out var project))
+                        total.Add(project, TestProject.Run(project, options.Expression, priority));
+                }
             },
             TaskCreationOptions.LongRunning);
 
