@@ -101,7 +101,7 @@ public interface INodeStore
 
     /// <summary>Returns a number that changes whenever a partition loses a row to a corrupt key; initially 0.</summary>
     /// <remarks>It changes before the row is deleted, and is durable together with the deletion.</remarks>
-    internal ulong DiscardStamp(PartitionId partition) => 0;
+    ulong DiscardStamp(PartitionId partition) => 0;
 
     /// <summary>Checks a key that was read as missing. Fails if a corrupt key may have hidden its row.</summary>
     internal StoreRead ConfirmMissing(PartitionId partition, Key key) => new(StoreReadStatus.Missing);

@@ -13,7 +13,7 @@ public interface IStorageEngine : INodeStore, IDisposable
     string Name { get; }
 
     /// <summary>The setting because of which the engine does not sync to disk, or null if it does.</summary>
-    internal string? UnsyncedSetting => null;
+    string? UnsyncedSetting => null;
 
     /// <summary>The current error, or null if the store is healthy. It is cleared when writes succeed again.</summary>
     string? Error { get; }
