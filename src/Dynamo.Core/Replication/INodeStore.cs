@@ -104,7 +104,7 @@ public interface INodeStore
     ulong DiscardStamp(PartitionId partition) => 0;
 
     /// <summary>Checks a key that was read as missing. Fails if a corrupt key may have hidden its row.</summary>
-    internal StoreRead ConfirmMissing(PartitionId partition, Key key) => new(StoreReadStatus.Missing);
+    StoreRead ConfirmMissing(PartitionId partition, Key key) => new(StoreReadStatus.Missing);
 
     /// <summary>Returns the partitions for which this store has records, in order.</summary>
     IReadOnlyList<PartitionId> Partitions();
