@@ -375,7 +375,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         var states = await States().ConfigureAwait(false);
         var newest = states.MaxBy(static s => s.State.Commits).State;
         var at = states
-            .Where(s => newest.Latest.HasMember(s.Name))
+            .Where(s => newest.Latest.HasMember(s.Name) && s.State.Latest.HasMember(s.Name))
             .OrderBy(s => s.Name == except)
             .ThenByDescending(static s => s.State.Settled.HasMember(s.Name))
             .ThenByDescending(static s => s.State.Commits).FirstOrDefault().Name;
@@ -389,15 +389,26 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         await _changeLock.WaitAsync().ConfigureAwait(false);
         try
         {
-            var at = await ChooseCommitter(except).ConfigureAwait(false);
-            var requested = change(new ChangeOrigin(at.Name, "embedded", _clock.Now));
-            if (requested.Validate() is { } error) throw new EmbeddedChangeException(error.Message);
-            var staged = await at.Port.Stage(requested, force).ConfigureAwait(false);
-            if (staged.Value is null) throw new EmbeddedChangeException(staged.Sentence);
-            var committed = await at.Port.Commit(null).ConfigureAwait(false);
-            if (committed.Value is not null) return;
-            await at.Port.ClearStaged().ConfigureAwait(false);
-            throw new EmbeddedChangeException(committed.Sentence);
+            while (true)
+            {
+                var at = await ChooseCommitter(except).ConfigureAwait(false);
+                var requested = change(new ChangeOrigin(at.Name, "embedded", _clock.Now));
+                if (requested.Validate() is { } error) throw new EmbeddedChangeException(error.Message);
+                var staged = await at.Port.Stage(requested, force).ConfigureAwait(false);
+                var rejection = staged.Sentence;
+                if (staged.Value is not null)
+                {
+                    var committed = await at.Port.Commit(null).ConfigureAwait(false);
+                    if (committed.Value is not null) return;
+                    await at.Port.ClearStaged().ConfigureAwait(false);
+                    rejection = committed.Sentence;
+                }
+
+                // The committer may have just learned that an earlier change removes it. Then choose another one.
+                var states = await States().ConfigureAwait(false);
+                if (!states.Any(s => s.Name == at.Name && !s.State.Latest.HasMember(s.Name)))
+                    throw new EmbeddedChangeException(rejection);
+            }
         }
         finally
         {
