@@ -14,7 +14,8 @@ namespace Dynamo.Embedded;
 /// <param name="urlOf">Returns a node's HTTP URL; empty if it has none.</param>
 /// <param name="startJoiningNode">Starts a joining node. Returns an error message, or null on success.</param>
 internal sealed class EmbeddedNodePort(
-    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode) : INodePort
+    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode)
+    : IInternalNodePort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -39,7 +40,7 @@ internal sealed class EmbeddedNodePort(
 
     public Task<Outcome> Execute(ClientRequest request) => Call((node, response) => node.Request(request, response));
 
-    bool INodePort.MayLackType(string name) => _node?.View is not { } view || view.Rings?.MayLackType(name) == true;
+    public bool MayLackType(string name) => _node?.View is not { } view || view.Rings?.MayLackType(name) == true;
 
     public Overloaded? Refusal() => _node?.RejectIfFull();
 

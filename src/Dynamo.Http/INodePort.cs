@@ -35,9 +35,6 @@ public interface INodePort
     /// <summary>All bucket types except the default one, active or not, by name.</summary>
     ImmutableSortedDictionary<string, BucketType> BucketTypes => Core.BucketTypes.None;
 
-    /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
-    internal bool MayLackType(string name) => false;
-
     /// <summary>The buckets and types whose properties were ever set or reset; null if unknown.</summary>
     IEnumerable<string>? ConfiguredBuckets => null;
 
@@ -46,12 +43,6 @@ public interface INodePort
     /// or an error message.
     /// </summary>
     Task<string> SetProperties(string bucket, BucketProperties? properties);
-
-    /// <summary>Like <see cref="SetProperties"/>, but returns a typed error. The default has no specific code.</summary>
-    internal async Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties) =>
-        await SetProperties(bucket, properties).ConfigureAwait(false) is { Length: > 0 } message
-            ? new(ErrorCode.Unavailable, message)
-            : null;
 
     /// <summary>Returns the node's current status.</summary>
     Task<NodeStatus> Status();
@@ -68,15 +59,6 @@ public interface INodePort
 
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     NodeReading Reading();
-
-    /// <summary>Requests every member's summary, and waits for the responses until the deadline.</summary>
-    internal Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline) =>
-        Task.FromResult<ImmutableArray<SummaryResult>>([]);
-
-    /// <summary>Records the certificate that a listener presents, so that <see cref="Reading"/> includes it.</summary>
-    internal void ReportCertificate(CertificateExpiry certificate)
-    {
-    }
 
     /// <summary>
     /// Starts a full anti-entropy repair of this node's data against all other owners. Returns the initial progress, or

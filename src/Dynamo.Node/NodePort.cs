@@ -8,7 +8,7 @@ using Dynamo.Telemetry;
 namespace Dynamo.Node;
 
 /// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
-internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodePort
+internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort
 {
     private volatile DynamoSystem _node = initial;
 
@@ -24,11 +24,11 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : INodeP
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);
     public ImmutableSortedDictionary<string, BucketType> BucketTypes => _node.View.BucketTypes;
 
-    bool INodePort.MayLackType(string name) => _node.View.Rings?.MayLackType(name) == true;
+    public bool MayLackType(string name) => _node.View.Rings?.MayLackType(name) == true;
 
     public IEnumerable<string>? ConfiguredBuckets => _node.View.Properties.Keys;
     public Task<string> SetProperties(string bucket, BucketProperties? set) => _node.SetProperties(bucket, set);
-    Task<DynamoError?> INodePort.TrySetProperties(string bucket, BucketProperties? set) =>
+    public Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? set) =>
         _node.TrySetProperties(bucket, set);
     public LinkStanding? Link => _node.Link;
     public Task<LinkBarrierStatus?> LinkBarrier(bool start) => _node.LinkBarrier(start);

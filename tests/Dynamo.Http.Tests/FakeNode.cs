@@ -7,7 +7,7 @@ using Dynamo.Telemetry;
 namespace Dynamo.Http.Tests;
 
 /// <summary>A fake member of a three-node cluster with in-memory records. Tests can override its responses.</summary>
-internal sealed partial class FakeNode : INodePort
+internal sealed partial class FakeNode : IInternalNodePort
 {
     private readonly Lock _lock = new();
     private readonly SortedDictionary<Key, Record> _records = [];
@@ -59,7 +59,17 @@ internal sealed partial class FakeNode : INodePort
     /// <summary>Whether the node has yet to learn the cluster's bucket types.</summary>
     public bool IsBehind { get; set; }
 
-    bool INodePort.MayLackType(string name) => IsBehind;
+    public bool MayLackType(string name) => IsBehind;
+
+    public async Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties) =>
+        await SetProperties(bucket, properties) is { Length: > 0 } message ? new(ErrorCode.Unavailable, message) : null;
+
+    public Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline) =>
+        Task.FromResult<ImmutableArray<SummaryResult>>([]);
+
+    public void ReportCertificate(CertificateExpiry certificate)
+    {
+    }
 
     /// <summary>The reason why the node is not serving; empty while it is.</summary>
     public string Absence { get; set; } = "";

@@ -2,6 +2,7 @@ using System.Net;
 using Dynamo.Cli.Up;
 using Dynamo.Core;
 using Dynamo.Embedded;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Bench;
 

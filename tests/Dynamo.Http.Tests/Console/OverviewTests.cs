@@ -1,6 +1,7 @@
 using System.Globalization;
 using Dynamo.Core;
 using Dynamo.Embedded;
+using Dynamo.Http;
 using Dynamo.Telemetry;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;

@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using Dynamo.Telemetry;
+
+namespace Dynamo.Http;
+
+/// <summary>The node operations that the built-in runtimes provide in addition to the public ones.</summary>
+/// <remarks>
+/// They cannot be internal members of <see cref="INodePort"/>, because a generated proxy overrides every member of its
+/// interface, and fails to load if one is inaccessible.
+/// </remarks>
+internal interface IInternalNodePort : INodePort
+{
+    /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
+    bool MayLackType(string name);
+
+    /// <summary>Works like <see cref="INodePort.SetProperties"/>, but returns a typed error.</summary>
+    Task<DynamoError?> TrySetProperties(string bucket, BucketProperties? properties);
+
+    /// <summary>Requests every member's summary, and waits for the responses until the deadline.</summary>
+    Task<ImmutableArray<SummaryResult>> Summaries(CancellationToken deadline);
+
+    /// <summary>Records the certificate that a listener presents, for <see cref="INodePort.Reading"/>.</summary>
+    void ReportCertificate(CertificateExpiry certificate);
+}
+
+/// <summary>The operations of <see cref="IInternalNodePort"/> on any port, with defaults for other ports.</summary>
+internal static class NodePortExtensions
+{
+    public static bool MayLackType(this INodePort node, string name) =>
+        node is IInternalNodePort port && port.MayLackType(name);
+
+    public static async Task<DynamoError?> TrySetProperties(
+        this INodePort node, string bucket, BucketProperties? properties)
+    {
+        if (node is IInternalNodePort port) return await port.TrySetProperties(bucket, properties).ConfigureAwait(false);
+        var message = await node.SetProperties(bucket, properties).ConfigureAwait(false);
+        return message is { Length: > 0 } ? new(ErrorCode.Unavailable, message) : null;
+    }
+
+    public static Task<ImmutableArray<SummaryResult>> Summaries(this INodePort node, CancellationToken deadline) =>
+        node is IInternalNodePort port ? port.Summaries(deadline) : Task.FromResult<ImmutableArray<SummaryResult>>([]);
+
+    public static void ReportCertificate(this INodePort node, CertificateExpiry certificate) =>
+        (node as IInternalNodePort)?.ReportCertificate(certificate);
+}
