@@ -9,14 +9,14 @@ internal sealed class ConnectedClient : IAsyncDisposable
 {
     private readonly ActorSystem _system;
 
-    public ConnectedClient(string[] contacts)
+    public ConnectedClient(string[] contacts, DynamoClientTls? tls = null)
     {
         var config = ConfigurationFactory.ParseString("""
             akka { loglevel = ERROR, actor.provider = local }
             akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
             """);
         _system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
-        Client = DynamoClient.Start(_system, new DynamoClientOptions { Contacts = contacts });
+        Client = DynamoClient.Start(_system, new DynamoClientOptions { Contacts = contacts, Tls = tls });
     }
 
     public DynamoClient Client { get; }

@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Scenarios;
+using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
 
@@ -24,13 +25,15 @@ internal sealed class BenchCommand : RootCommand
         Optional scenarios (select with --only):
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
-        A prefix selects a group: "sizes" runs every "sizes-*" scenario.
+        A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
+        The peers scenarios have their own defaults: --rounds 1 --turns 3 --seconds 3 --warm-up 25.
 
         Examples:
           ./build.sh bench --quick                                one short round, to see that everything runs
           ./build.sh bench --only skeleton,memory,durable         the scenarios behind the throughput goals
           ./build.sh bench --only latency,kill,idle --out FILE
           ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
+          ./build.sh bench --only peers --stores dynamo,etcd --rows mixed,reads
           sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
@@ -53,7 +56,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _turns = new("--turns")
     {
-        Description = "Measurements of each subject per round in consistent, watch and compare: 1 to 1000. "
+        Description = "Measurements of each subject per round in consistent, watch, compare and peers: 1 to 1000. "
             + "Default: 6, or 1 with --quick.",
         HelpName = "N",
     };
@@ -74,8 +77,26 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string[]> _beside = new("--beside")
     {
-        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with --only compare.",
+        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with compare and peers.",
         HelpName = "FILE",
+    };
+
+    private readonly Option<string?> _stores = new("--stores")
+    {
+        Description = $"Comma-separated stores for peers. Default: {string.Join(',', PeersOptions.AllStores)}.",
+        HelpName = "LIST",
+    };
+
+    private readonly Option<string?> _rows = new("--rows")
+    {
+        Description = $"Comma-separated rows for peers. Default: {string.Join(',', PeersOptions.AllRows)}.",
+        HelpName = "LIST",
+    };
+
+    private readonly Option<int?> _keys = new("--keys")
+    {
+        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth.",
+        HelpName = "N",
     };
 
     private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _load = new("--load-program") { Hidden = true };
@@ -86,7 +107,8 @@ internal sealed class BenchCommand : RootCommand
     {
         Option[] options =
         [
-            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside, _node, _load, _tool,
+            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside,
+            _stores, _rows, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -110,10 +132,10 @@ internal sealed class BenchCommand : RootCommand
     {
         if (builds.FirstOrDefault(static build => !File.Exists(build)) is { } missing)
             return $"{missing} does not exist; --beside requires the Dynamo.Node.dll of a build.";
-        if (builds.Length == 0 && scenarios.Any(static s => s.ComparesBuilds))
+        if (builds.Length == 0 && scenarios.Any(static s => s.RequiresOtherBuild))
             return "The compare scenario requires --beside with the Dynamo.Node.dll of another build.";
         return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
-            ? "--beside can be repeated only with --only compare."
+            ? "--beside can be repeated only with the compare and peers scenarios."
             : null;
     }
 
@@ -124,12 +146,14 @@ internal sealed class BenchCommand : RootCommand
     {
         var scenarios = Choose(parse.GetValue(_only), out var error);
         var isQuick = parse.GetValue(_quick);
-        var (rounds, seconds) = (parse.GetValue(_rounds) ?? (isQuick ? 1 : 5), parse.GetValue(_seconds) ?? (isQuick ? 3 : 8));
+        var defaults = isQuick ? Schedule.Quick : Schedule.For(scenarios);
+        var rounds = parse.GetValue(_rounds) ?? defaults.Rounds;
+        var seconds = parse.GetValue(_seconds) ?? defaults.Seconds;
         if (rounds is < 1 or > 100) error = "--rounds must be 1 to 100.";
         if (seconds is < 1 or > 600) error = "--seconds must be 1 to 600.";
-        var warmUp = parse.GetValue(_warmUp) ?? (isQuick ? 1 : 60);
+        var warmUp = parse.GetValue(_warmUp) ?? defaults.WarmUp;
         if (warmUp is < 1 or > 600) error = "--warm-up must be 1 to 600.";
-        var turns = parse.GetValue(_turns) ?? (isQuick ? 1 : 6);
+        var turns = parse.GetValue(_turns) ?? defaults.Turns;
         if (turns is < 1 or > 1000) error = "--turns must be 1 to 1000.";
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
         if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
@@ -137,6 +161,8 @@ internal sealed class BenchCommand : RootCommand
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
         error ??= CheckOtherBuilds(otherBuilds, scenarios);
+        var peers = PeersOptions.Parse(parse.GetValue(_stores), parse.GetValue(_rows), parse.GetValue(_keys));
+        error ??= peers.Validate();
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -155,6 +181,7 @@ internal sealed class BenchCommand : RootCommand
             WarmUp = warmUp,
             Turns = turns,
             OtherBuilds = otherBuilds,
+            Peers = peers,
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),
@@ -170,8 +197,8 @@ internal sealed class BenchCommand : RootCommand
         {
             var report = await new BenchRun(env, scenarios, rounds, (isJson ? Console.Error : Console.Out).WriteLine).Run(cancel.Token);
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
-            if (isJson) Console.WriteLine(report.ToJson());
-            else foreach (var line in report.Describe()) Console.WriteLine(line);
+            var lines = isJson ? [report.ToJson()] : report.Describe().Concat(PeersTable.Describe(report, otherBuilds));
+            foreach (var line in lines) Console.WriteLine(line);
             return report.Failures.Count == 0 ? Success : Failed;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)

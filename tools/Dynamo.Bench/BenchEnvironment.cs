@@ -1,3 +1,5 @@
+using Dynamo.Bench.Scenarios.Peers;
+
 namespace Dynamo.Bench;
 
 /// <summary>The assembly paths of the node and the load generators.</summary>
@@ -49,6 +51,12 @@ internal sealed record BenchEnvironment
 
     /// <summary>The numbers of large values stored next to the measured small ones. The first is 0.</summary>
     public required IReadOnlyList<int> LargeValues { get; init; }
+
+    /// <summary>The stores, rows and key count of the peers scenarios.</summary>
+    public PeersOptions Peers { get; init; } = new();
+
+    /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>
+    public IReadOnlyList<string> NodeSettings { get; init; } = [];
 
     /// <summary>The path of the <c>dotnet</c> executable.</summary>
     public string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";

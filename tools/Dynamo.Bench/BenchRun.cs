@@ -1,5 +1,6 @@
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Scenarios;
+using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
 
@@ -32,6 +33,8 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
                     continue;
                 }
 
+                if (round == 1)
+                    foreach (var omission in scenario.SkippedParts?.Invoke(env) ?? []) log($"Skipped: {omission}");
                 foreach (var (at, prefix) in scenario.ComparesBuilds ? [(env, "")] : versions)
                     await Measure(scenario, at, prefix, round, samples, cancel);
             }
@@ -43,6 +46,7 @@ internal sealed class BenchRun(BenchEnvironment env, IReadOnlyList<Scenario> sce
 
         if (Directory.Exists(env.Data)) Directory.Delete(env.Data, recursive: true);
         List<Comparison> comparisons = [.. Scenario.Comparisons, .. CompareScenario.Comparisons(env.OtherBuilds.Count)];
+        comparisons.AddRange(PeersTable.Comparisons(env.OtherBuilds.Count));
         if (versions.Count > 1) comparisons.AddRange(Comparison.OfVersions(measured));
         return BenchReport.Of(measured, comparisons, Scenario.Limits, _failures);
     }

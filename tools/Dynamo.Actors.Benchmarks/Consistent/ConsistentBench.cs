@@ -15,11 +15,12 @@ internal static class ConsistentBench
         var plan = LoadPlan.Read(arguments);
         if (arguments.Has("--etcd"))
         {
-            using var etcd = new EtcdRegisters(arguments.List("--etcd"), plan);
+            using var etcd = new EtcdConnections(arguments.List("--etcd"));
+            var registers = new EtcdRegisters(etcd, plan);
             return await Session.Serve(async options =>
             {
                 await etcd.Route(toLeader: options.Text("--to", "all") == "leader");
-                return await Measure(etcd, LoadPlan.Read(options));
+                return await Measure(registers, LoadPlan.Read(options));
             });
         }
 

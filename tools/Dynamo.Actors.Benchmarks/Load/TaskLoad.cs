@@ -10,6 +10,7 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
     private readonly LoadTally _tally = new();
     private readonly LoadTimes _times = new(plan);
     private TimeSpan _processorTime;
+    private TimeSpan? _elapsed;
 
     /// <summary>Runs a closed loop in which each worker has its own keys, and stops at its first failure.</summary>
     /// <param name="operation">Performs an operation on the key with the given index.</param>
@@ -24,6 +25,28 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
                 if (!await Record(step, now, operation(step, key))) return;
             }
         }))));
+
+    /// <summary>
+    /// Runs a closed loop until the plan's time is over or <paramref name="count"/> operations have started. Each
+    /// worker stops at its first failure.
+    /// </summary>
+    /// <param name="count">The maximum number of operations.</param>
+    /// <param name="operation">Performs an operation for the worker with the given index.</param>
+    public Task RunWorkers(long count, Func<BenchOperation, int, Task> operation) => Measure(async () =>
+    {
+        var started = 0L;
+        await Task.WhenAll(Enumerable.Range(0, plan.InFlight).Select(worker => Task.Run(async () =>
+        {
+            var random = new Random((plan.Seed * plan.InFlight) + worker);
+            while (Stopwatch.GetTimestamp() is var now && now < _times.End)
+            {
+                if (Interlocked.Increment(ref started) > count) return;
+                var step = plan.Mix.Next(random);
+                if (!await Record(step, now, operation(step, worker))) return;
+            }
+        })));
+        _elapsed = _times.Elapsed;
+    });
 
     /// <summary>Starts puts at the plan's rate, regardless of how many are in flight.</summary>
     /// <param name="count">The number of puts, which must fit into the plan's duration.</param>
@@ -53,8 +76,8 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
     /// <summary>Returns the report of the finished load.</summary>
     public LoadReport Report() => new(
         program, plan.Mix.Name, plan.KeyChoice, plan.Keys, plan.ValueBytes, plan.Rate == 0 ? plan.InFlight : null,
-        plan.Rate == 0 ? null : plan.Rate, _tally.Over(plan.Length), Apart: null, _processorTime.TotalSeconds,
-        LoadSeconds: null);
+        plan.Rate == 0 ? null : plan.Rate, _tally.Over(_elapsed ?? plan.Length), Apart: null,
+        _processorTime.TotalSeconds, LoadSeconds: null);
 
     private async Task Measure(Func<Task> load)
     {

@@ -3,12 +3,11 @@ using Dynamo.Testing;
 namespace Dynamo.Bench.Processes;
 
 /// <summary>A local etcd cluster on 127.0.0.1, with default settings except for addresses and directories.</summary>
-internal sealed class EtcdCluster : ILoadTarget, IAsyncDisposable
+internal sealed class EtcdCluster : ServerGroup
 {
-    private const string Program = "etcd";
+    public const string Program = "etcd";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-    private readonly List<ChildProcess> _processes = [];
     private readonly string[] _clientUrls;
 
     private EtcdCluster(int members) => _clientUrls = FreeUrls(members);
@@ -18,9 +17,6 @@ internal sealed class EtcdCluster : ILoadTarget, IAsyncDisposable
 
     /// <summary>The members' client URLs, comma-separated.</summary>
     public string Urls => string.Join(',', _clientUrls);
-
-    /// <inheritdoc/>
-    public TimeSpan Processor => _processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.Processor);
 
     /// <summary>Starts the members and waits until each reports that it is healthy.</summary>
     public static async Task<EtcdCluster> Start(BenchEnvironment env, int members, CancellationToken cancel)
@@ -38,7 +34,7 @@ internal sealed class EtcdCluster : ILoadTarget, IAsyncDisposable
                     "--listen-peer-urls", peerUrls[i], "--initial-advertise-peer-urls", peerUrls[i],
                     "--initial-cluster", initialCluster, "--logger", "zap", "--log-level", "error",
                 ];
-                cluster._processes.Add(ChildProcess.Start(NameOf(i), env, command, isQuiet: true));
+                cluster.Add(NameOf(i), env, command);
             }
 
             await cluster.WhenHealthy(env, cancel);
@@ -49,19 +45,6 @@ internal sealed class EtcdCluster : ILoadTarget, IAsyncDisposable
             await cluster.DisposeAsync();
             throw;
         }
-    }
-
-    /// <inheritdoc/>
-    public void CheckAlive()
-    {
-        if (_processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        // A graceful stop would wait for a leadership transfer, and the data is discarded anyway.
-        foreach (var process in _processes) await process.Kill();
-        foreach (var process in _processes) await process.DisposeAsync();
     }
 
     private static string NameOf(int member) => $"etcd{member + 1}";

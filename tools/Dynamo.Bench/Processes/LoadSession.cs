@@ -41,7 +41,9 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
 
     public ValueTask DisposeAsync() => _process.DisposeAsync();
 
-    private async Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel)
+    /// <summary>Runs a load for the given time instead of the run's measurement time.</summary>
+    /// <exception cref="BenchException">A process exited.</exception>
+    public async Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel)
     {
         var before = target.Processor;
         // The first load of a session writes all keys before it starts.

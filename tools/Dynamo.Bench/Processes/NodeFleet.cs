@@ -74,7 +74,7 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
             $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
             $"dynamo.storage.folder={Path.Combine(_folder, Testbed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
-            $"dynamo.cluster.name={_name}",
+            $"dynamo.cluster.name={_name}", .. _place.NodeSettings,
         ];
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(

@@ -1,5 +1,6 @@
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
+using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -17,8 +18,21 @@ internal sealed record Scenario(
     /// <summary>Whether the scenario starts the --beside builds itself, instead of being repeated for them.</summary>
     public bool ComparesBuilds { get; init; }
 
-    /// <summary>Returns whether a name selects this scenario, exactly or as the prefix before a dash.</summary>
-    public bool Matches(string name) => Name == name || Name.StartsWith(name + "-", StringComparison.Ordinal);
+    /// <summary>Whether the scenario has nothing to measure without a --beside build.</summary>
+    public bool RequiresOtherBuild { get; init; }
+
+    /// <summary>An optional check that returns one message for each part of the scenario that cannot run.</summary>
+    public Func<BenchEnvironment, IEnumerable<string>>? SkippedParts { get; init; }
+
+    /// <summary>The default schedule, which applies if all selected scenarios have the same one.</summary>
+    public Schedule Schedule { get; init; } = Schedule.Standard;
+
+    /// <summary>
+    /// Returns whether a name selects this scenario: exactly, or as the prefix before a dash if no scenario has that
+    /// name.
+    /// </summary>
+    public bool Matches(string name) =>
+        Name == name || (Name.StartsWith(name + "-", StringComparison.Ordinal) && All.All(s => s.Name != name));
 
     /// <summary>All scenarios, in execution order.</summary>
     public static readonly IReadOnlyList<Scenario> All =
@@ -66,6 +80,22 @@ internal sealed record Scenario(
             CompareScenario.Round)
         {
             ComparesBuilds = true,
+            RequiresOtherBuild = true,
+        },
+        new(
+            "peers", false, "throughput, p99 and bytes written, with and without TLS, beside etcd, MongoDB and Valkey",
+            PeersScenario.Round)
+        {
+            ComparesBuilds = true,
+            SkippedParts = PeersScenario.SkippedParts,
+            Schedule = Schedule.SingleRound,
+        },
+        new(
+            PeersGrowthScenario.Name, false, "bytes written and p99 for inserts around 1,000,000 keys, 128 in flight",
+            PeersGrowthScenario.Round)
+        {
+            SkippedParts = WriteMeter.SkippedParts,
+            Schedule = Schedule.SingleRound,
         },
         new("links", false, "five nodes on SQLite, 1 ms per hop: client-driven versus server-driven coordination", LinksScenario.Round)
         {
@@ -152,5 +182,7 @@ internal sealed record Scenario(
         new(LinkedScenario.Shown, LinkedScenario.ShownMax, 1000),
         new(LinkedScenario.Back, LinkedScenario.Times, 2),
         .. WatchScenario.Limits,
+        .. PeersTable.Limits,
+        PeersGrowthScenario.Limit,
     ];
 }

@@ -1,0 +1,21 @@
+namespace Dynamo.Actors.Benchmarks.Peers;
+
+/// <summary>The keys that hold values of one size. Their sort order is unrelated to their insertion order.</summary>
+internal sealed class KeySpace(int valueBytes)
+{
+    private long _count;
+
+    /// <summary>Returns a key that has not been returned before.</summary>
+    public string Add() => NameOf(Interlocked.Increment(ref _count) - 1);
+
+    /// <summary>Returns a random key among the first <paramref name="count"/>.</summary>
+    public string Choose(long count) => NameOf(Random.Shared.NextInt64(count));
+
+    // Multiplying by an odd number and folding the high half into the low one are both bijective, so keys never collide.
+    private string NameOf(long index)
+    {
+        var hash = unchecked((ulong)index * 0x9E3779B97F4A7C15);
+        hash = unchecked((hash ^ (hash >> 32)) * 0xD6E8FEB86659FD93);
+        return $"{valueBytes}-{hash:x16}";
+    }
+}

@@ -1,0 +1,56 @@
+using StackExchange.Redis;
+
+namespace Dynamo.Actors.Benchmarks.Peers;
+
+/// <summary>A Valkey primary with replicas. Each <c>SET</c> is pipelined with a <c>WAITAOF</c>.</summary>
+/// <remarks>
+/// <c>WAITAOF</c> covers only the writes of its own connection and blocks that connection, so each worker has its own.
+/// On a shared connection every request would wait for the syncs of all earlier ones.
+/// </remarks>
+internal sealed class ValkeyDriver(string primary) : IStoreDriver
+{
+    private const int TimeoutMilliseconds = 10_000, Replicas = 2;
+    private readonly List<ConnectionMultiplexer> _connections = [];
+
+    public async Task Prepare(Arguments options)
+    {
+        var isFirst = _connections.Count == 0;
+        while (_connections.Count < Load.LoadPlan.Read(options).InFlight)
+            await Retry.Run(async () => _connections.Add(await Connect()));
+        if (isFirst) await Retry.Run(() => Put(0, "ready", [1], Replicas));
+    }
+
+    public Task Put(int worker, string key, byte[] value) => Put(worker, key, value, replicas: 1);
+
+    public async Task<int> Get(int worker, string key)
+    {
+        using var value = await _connections[worker].GetDatabase().StringGetLeaseAsync(key);
+        return value?.Length ?? 0;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var connection in _connections) await connection.DisposeAsync();
+    }
+
+    private Task<ConnectionMultiplexer> Connect() => ConnectionMultiplexer.ConnectAsync(new ConfigurationOptions
+    {
+        EndPoints = { primary },
+        AsyncTimeout = 2 * TimeoutMilliseconds,
+        // Without pub/sub, a multiplexer needs only one socket.
+        CommandMap = CommandMap.Create(["SUBSCRIBE"], available: false),
+    });
+
+    private async Task Put(int worker, string key, byte[] value, int replicas)
+    {
+        var batch = _connections[worker].GetDatabase().CreateBatch();
+        var set = batch.StringSetAsync(key, value);
+        var wait = batch.ExecuteAsync("WAITAOF", 1, replicas, TimeoutMilliseconds);
+        batch.Execute();
+        await Task.WhenAll(set, wait);
+        // WAITAOF also returns normally when it times out.
+        var synced = await wait;
+        if ((int)synced[0] < 1 || (int)synced[1] < replicas)
+            throw new TimeoutException($"Only {synced[0]} primary and {synced[1]} replicas synced the write.");
+    }
+}

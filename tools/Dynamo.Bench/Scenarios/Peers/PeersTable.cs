@@ -1,0 +1,99 @@
+using System.Globalization;
+using Dynamo.Bench.Figures;
+using static Dynamo.Bench.Scenarios.Peers.PeersOptions;
+using static Dynamo.Bench.Scenarios.Peers.PeersScenario;
+
+namespace Dynamo.Bench.Scenarios.Peers;
+
+/// <summary>The targets of the peers scenario, and its results as a table with one column per store.</summary>
+internal static class PeersTable
+{
+    private const int TitleWidth = 44, ColumnWidth = 9;
+
+    private static readonly Line[] Lines =
+    [
+        new("Half reads, half writes (ops/s)", Mixed, Sample.OpsPerSecond, "0", "2.5 times etcd"),
+        new("Its p99 (ms)", Mixed, Sample.AllP99, "0.0", "below etcd"),
+        new("KB per replica for an insert", Insert, WriteMeter.KilobytesPerPut, "0.0", "below 8"),
+        new("KB per replica for an overwrite", Overwrite, WriteMeter.KilobytesPerPut, "0.0", "below 8"),
+        new("The same with a single writer", SingleWriter, WriteMeter.KilobytesPerPut, "0.0", "below 16"),
+        new("Reads of 1 MB, 8 in flight (ops/s)", Reads, Sample.OpsPerSecond, "0", "at least mongodb"),
+    ];
+
+    /// <summary>The targets for bytes written.</summary>
+    public static IEnumerable<Limit> Limits =>
+    [
+        new(SampleName(Insert, Ours), WriteMeter.KilobytesPerPut, 8),
+        new(SampleName(Overwrite, Ours), WriteMeter.KilobytesPerPut, 8),
+        new(SampleName(SingleWriter, Ours), WriteMeter.KilobytesPerPut, 16),
+    ];
+
+    /// <summary>Returns the ratios to the other stores and to each --beside build, with their targets.</summary>
+    public static IEnumerable<Comparison> Comparisons(int otherBuilds) =>
+    [
+        Ratio(Mixed, Ours, Etcd, Sample.OpsPerSecond, Goal.AtLeast(2.5)),
+        Ratio(Mixed, Ours, Etcd, Sample.AllP99, Goal.Lower),
+        Ratio(Reads, Ours, Mongo, Sample.OpsPerSecond, Goal.AtLeast(1)),
+        Ratio(Mixed, Tls, Ours, Sample.OpsPerSecond),
+        .. Enumerable.Range(1, otherBuilds).Select(Beside).SelectMany(static build => (Comparison[])
+        [
+            Ratio(Mixed, Tls, build, Sample.OpsPerSecond, Goal.AtLeast(0.85)),
+            Ratio(Mixed, Ours, build, Sample.OpsPerSecond),
+            Ratio(Mixed, Ours, build, Sample.AllP99),
+            Ratio(Reads, Ours, build, Sample.OpsPerSecond),
+        ]),
+    ];
+
+    /// <summary>Formats the medians of a report. Returns no lines if the scenario was not run.</summary>
+    public static IEnumerable<string> Describe(BenchReport report, IReadOnlyList<string> otherBuilds)
+    {
+        var builds = Enumerable.Range(1, otherBuilds.Count).Select(Beside).ToList();
+        var stores = AllStores.Concat(builds)
+            .Where(store => AllRows.Any(row => report.Summary.ContainsKey(SampleName(row, store)))).ToList();
+        if (stores.Count == 0) yield break;
+        yield return "";
+        yield return Row("Medians of all turns", stores, "Target");
+        foreach (var line in Lines)
+        {
+            var cells = stores.Select(store => Format(Median(store, line), line.Format));
+            yield return Row(line.Title, cells, $"{line.Target}: {Verdict(IsMet(line))}");
+        }
+
+        var tls = report.Comparisons.Where(static c => c.Of == SampleName(Mixed, Tls)).ToList();
+        var ratios = stores.Select(store => Format(tls.Find(c => c.To == SampleName(Mixed, store))?.Ratio.Median, "0.00"));
+        var verdicts = builds.Select(
+            build => $"0.85 of {build}: {Verdict(tls.Find(c => c.To == SampleName(Mixed, build))?.IsMet)}");
+        var target = string.Join("; ", verdicts.DefaultIfEmpty($"0.85 of a --beside build: {Verdict(null)}"));
+        yield return Row("Mixed ops/s of tls, relative to this column", ratios, target);
+        foreach (var (name, path) in builds.Zip(otherBuilds)) yield return $"{name}: {path}";
+
+        double? Median(string store, Line line) =>
+            report.Summary.TryGetValue(SampleName(line.Row, store), out var figures)
+            && figures.TryGetValue(line.Figure, out var spread) ? spread.Median : null;
+
+        bool? IsMet(Line line)
+        {
+            var subject = (SampleName(line.Row, Ours), line.Figure);
+            return report.Limits.FirstOrDefault(l => (l.Of, l.Figure) == subject)?.IsMet
+                ?? report.Comparisons.FirstOrDefault(c => (c.Of, c.Figure) == subject && c.Goal is not null)?.IsMet;
+        }
+    }
+
+    private static Comparison Ratio(string row, string of, string to, string figure, Goal? goal = null) =>
+        new(SampleName(row, of), SampleName(row, to), figure, goal);
+
+    private static string Row(string title, IEnumerable<string> cells, string target) =>
+        $"{title,-TitleWidth}{string.Concat(cells.Select(static cell => cell.PadLeft(ColumnWidth)))}  {target}";
+
+    private static string Format(double? value, string format) =>
+        value?.ToString(format, CultureInfo.InvariantCulture) ?? "";
+
+    private static string Verdict(bool? isMet) => isMet switch
+    {
+        true => "met",
+        false => "missed",
+        null => "not measured",
+    };
+
+    private sealed record Line(string Title, string Row, string Figure, string Format, string Target);
+}
