@@ -120,7 +120,10 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
             var peerCluster = hello is null ? ""
                 : clusterId.Length > 0 && processes.Contains(hello.Process) ? clusterId
                 : hello.AkkaCluster;
-            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), peerCluster);
+            return new ClusterFormation.Peer(m.Node, view.IsReachable(m.Node), peerCluster)
+            {
+                AwaitsHandshake = hello is null,
+            };
         })];
     }
 

@@ -30,7 +30,11 @@ public static class ClusterFormation
     /// <param name="Node">The peer's name.</param>
     /// <param name="Reachable">Whether it is reachable from this node.</param>
     /// <param name="Island">The Akka cluster that it reports being in, or "" for none.</param>
-    public readonly record struct Peer(NodeId Node, bool Reachable, string Island);
+    public readonly record struct Peer(NodeId Node, bool Reachable, string Island)
+    {
+        /// <summary>Whether no handshake has arrived from the peer yet, so that its Akka cluster is unknown.</summary>
+        internal bool AwaitsHandshake { get; init; }
+    }
 
     /// <summary>A node's membership status in the ring.</summary>
     public enum Belonging
@@ -58,6 +62,9 @@ public static class ClusterFormation
         var island = Largest(peers.Where(static p => p.Reachable).Select(static p => p.Island));
         if (island.Length > 0)
             return (Step.Join, peers.Where(p => p.Reachable && p.Island == island).Min(static p => p.Node));
+        // A busy peer's frames make it reachable before its handshake arrives. A restarted node that formed a cluster
+        // in between would stay outside the peers' cluster, and get no verdicts from Akka.
+        if (peers.Any(static p => p.Reachable && p.AwaitsHandshake)) return (Step.Wait, default);
         var isLowest = peers.All(p => !p.Reachable || self.CompareTo(p.Node) < 0);
         var mayForm = waited >= Patience || peers.All(static p => p.Reachable);
         return (belonging == Belonging.Member && isLowest && mayForm ? Step.Found : Step.Wait, default);

@@ -31,6 +31,21 @@ public sealed class ClusterFormationTests
     }
 
     [Theory]
+    [InlineData("n2 n3", false, Step.Wait)]
+    [InlineData("n2 n3", true, Step.Wait)]
+    [InlineData("n2:a n3", false, Step.Join)]
+    [InlineData("n2 n3!", true, Step.Found)]
+    public void A_node_forms_no_Akka_cluster_until_every_reachable_peer_has_sent_a_handshake(
+        string peers, bool waitedLong, Step step)
+    {
+        var withoutHandshake = new NodeId("n3");
+        List<ClusterFormation.Peer> known =
+            [.. Peers(peers).Select(peer => peer with { AwaitsHandshake = peer.Node == withoutHandshake })];
+        var waited = waitedLong ? Long : TimeSpan.Zero;
+        Assert.Equal(step, ClusterFormation.Decide(new NodeId("n1"), known, waited, Belonging.Member).Step);
+    }
+
+    [Theory]
     [InlineData("n1", "n2! n3!", Step.Wait, "")]
     [InlineData("n1", "", Step.Wait, "")]
     [InlineData("n1", "n2 n3", Step.Wait, "")]
