@@ -1,3 +1,4 @@
+using System.Net;
 using Dynamo.Testing;
 
 namespace Dynamo.Node.Tests;
@@ -34,6 +35,30 @@ public sealed class AkkaPersistenceTests : IAsyncLifetime
                 numbers.DefaultIfEmpty().Max() >= load.Acknowledged(key),
                 $"{key}: {load.Acknowledged(key)} was acknowledged, {status} [{string.Join(",", numbers)}] was read");
         }
+    }
+
+    [Fact]
+    public async Task Copy_restores_a_deleted_key_from_a_backup_of_all_nodes()
+    {
+        await Start(Engine);
+        using var http = new HttpClient();
+        using var value = new StringContent("milk");
+        var key = new Uri($"{_nodes.Url(0)}/buckets/carts/keys/alice");
+        var backup = $"{_nodes.Folder(0)}-backup";
+        (await http.PutAsync(key, value)).EnsureSuccessStatusCode();
+
+        await RunCli("backup", "--all", "--to", backup);
+        (await http.DeleteAsync(key)).EnsureSuccessStatusCode();
+        Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync(key)).StatusCode);
+
+        await RunCli("copy", "--from", backup, "--bucket", "carts", "--notes", $"{backup}.notes");
+        Assert.Equal("milk", await http.GetStringAsync(key));
+    }
+
+    private async Task RunCli(params string[] arguments)
+    {
+        var run = await ProgramRun.Of(ProgramRun.Cli, [.. arguments, "--url", _nodes.Url(0)]);
+        Assert.True(run.ExitCode == 0, run.Output);
     }
 
     private async Task Start(string engine)
