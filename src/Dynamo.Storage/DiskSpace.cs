@@ -23,8 +23,9 @@ public static class DiskSpace
     public static long? FreeFor(IStorageEngine engine) =>
         engine is SqliteEngine sqlite ? Free(sqlite.Folder) : engine.Measures().FreeBytes;
 
-    /// <summary>Returns the size in bytes of a database, its write-ahead log and the log's index.</summary>
-    internal static long UsedBy(string database) => SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm");
+    /// <summary>Returns the size in bytes of a database, its write-ahead log with its index, and its redo log.</summary>
+    internal static long UsedBy(string database) =>
+        SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm") + RedoFile.PathsOf(database).Sum(SizeOf);
 
     // The log exists only while a connection is open.
     private static long SizeOf(string file)

@@ -34,17 +34,17 @@ internal sealed class SortedKeyTable<T>
     }
 
     /// <summary>Returns the first items of a range in key order, at most <paramref name="limit"/>.</summary>
-    public List<(Key Key, T Item)> Page(in KeyRange range, int limit)
+    public List<(Key Key, T Item)> Page(in KeyRange range, int limit) => [.. In(range).Take(limit)];
+
+    /// <summary>Returns the items of a range in key order.</summary>
+    public IEnumerable<(Key Key, T Item)> In(KeyRange range)
     {
-        var page = new List<(Key, T)>();
-        if (range.IsEmpty || _order.Max is not { } last || range.Start?.CompareTo(last) > 0) return page;
+        if (range.IsEmpty || _order.Max is not { } last || range.Start?.CompareTo(last) > 0) yield break;
         foreach (var key in range.Start is null ? _order : _order.GetViewBetween(range.Start, last))
         {
-            if (page.Count >= limit || range.EndsBefore(key)) break;
-            if (range.Contains(key)) page.Add((key, _items[key]));
+            if (range.EndsBefore(key)) yield break;
+            if (range.Contains(key)) yield return (key, _items[key]);
         }
-
-        return page;
     }
 
     /// <summary>Returns the items that precede a key in its bucket, in descending order.</summary>

@@ -72,6 +72,32 @@ internal sealed class TempFolder : IDisposable
 
     public SqliteOptions Options => new() { Folder = Path };
 
+    /// <summary>Copies the files of an open store, as a crash would leave them. Its writer must be paused.</summary>
+    /// <remarks>The database comes first, so the write-ahead log has every page of a concurrent checkpoint.</remarks>
+    public void CopyStoreTo(TempFolder target)
+    {
+        foreach (var file in Directory.GetFiles(Path, SqliteEngine.FileName + "*").Order(StringComparer.Ordinal))
+        {
+            if (file.EndsWith("-shm", StringComparison.Ordinal)) continue;
+            using var from = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var to = File.Create(System.IO.Path.Combine(target.Path, System.IO.Path.GetFileName(file)));
+            from.CopyTo(to);
+        }
+    }
+
+    /// <summary>Returns the files that a crash would leave once the engine's queued writes have completed.</summary>
+    public TempFolder AfterCrashOf(SqliteEngine engine)
+    {
+        var (crashed, copied) = (new TempFolder(), new TaskCompletionSource());
+        engine.Enqueue([], _ =>
+        {
+            CopyStoreTo(crashed);
+            copied.SetResult();
+        });
+        Assert.True(copied.Task.Wait(Engines.WaitTimeout), "The files were not copied.");
+        return crashed;
+    }
+
     public void Dispose()
     {
         try

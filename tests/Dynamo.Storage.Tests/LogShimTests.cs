@@ -111,7 +111,7 @@ public sealed class LogShimTests : IDisposable
     {
         var options = _folder.Options with { Sync = mode };
         using (var engine = SqliteEngine.Open(options)) engine.Store(Engines.Put(KeyOf(1), Stored(1, "text")));
-        using (var writer = new WriterConnection(_folder.Database, options, new RowCache(0), static () => 1))
+        using (var writer = new WriterConnection(_folder.Database, options, new RowCache(0), new Memtable(), static () => 1))
         {
             for (var i = 2; i <= 6; i++)
             {

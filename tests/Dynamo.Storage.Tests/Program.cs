@@ -2,7 +2,8 @@ using Dynamo.Storage;
 using Dynamo.Storage.Tests;
 
 // The child process of SqliteReopenTests: writes until it is killed, and prints each write that became durable.
-using var engine = SqliteEngine.Open(new SqliteOptions { Folder = args[0] });
+// The redo log is small, so that the kill may also interrupt a flush.
+using var engine = SqliteEngine.Open(new SqliteOptions { Folder = args[0], RedoLogBytes = 800 << 10 });
 var output = Console.Out;
 for (var i = 0; ; i++)
 {

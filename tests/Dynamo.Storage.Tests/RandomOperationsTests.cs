@@ -10,7 +10,7 @@ namespace Dynamo.Storage.Tests;
 [Trait("Speed", "Slow")]
 public sealed partial class RandomOperationsTests(ITestOutputHelper output)
 {
-    private const int Seeds = 12, Steps = 150;
+    private const int Seeds = 12, RedoLogSeeds = 6, Steps = 150;
 
     private static readonly PartitionId[] Partitions = [P0, P1, P7];
     private static readonly NodeId[] Owners = [Ann, Bob];
@@ -30,10 +30,18 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
 
     private readonly SortedDictionary<string, int> _seen = new(StringComparer.Ordinal);
 
+    // The share of writes that put only records, which the redo log takes.
+    private double _recordsOnly;
+
     [Fact]
     public void Sqlite_matches_the_model()
     {
-        for (var seed = 1UL; seed <= Seeds; seed++) RunSqlite(new Prng(seed), seed);
+        for (var seed = 1UL; seed <= Seeds + RedoLogSeeds; seed++)
+        {
+            _recordsOnly = seed > Seeds ? 0.7 : 0;
+            RunSqlite(new Prng(seed), seed);
+        }
+
         Report("write", "barrier", "barrier failed", "step", "step with several writes", "failed before",
             "failed at commit",
             "failed under later writes of the same rows", "restart", "queued record", "hint removed", "hint kept",
@@ -72,6 +80,8 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             RetryInterval = TimeSpan.FromDays(1),
             // No record in memory, a few of them, or all.
             RowCacheBytes = (seed % 3) switch { 0 => 0, 1 => 3_000, _ => 1 << 20 },
+            // Segments of a few rows, or one that is never full.
+            RedoLogBytes = seed % 2 == 0 ? 16 << 10 : 1 << 20,
         };
         var model = new ModelStore();
         var failures = 0;
@@ -91,7 +101,16 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                     default:
                         if (!random.Chance(0.3)) break;
                         while (model.Pending.Count > 0) gate.Step();
-                        engine.Dispose();
+                        using (var crashed = folder.AfterCrashOf(engine))
+                        {
+                            engine.Dispose();
+                            if (random.Chance(0.5))
+                            {
+                                SqliteEngine.Delete(folder.Path);
+                                crashed.CopyStoreTo(folder);
+                            }
+                        }
+
                         engine = SqliteEngine.Open(options);
                         Count("restart");
                         break;
@@ -159,6 +178,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         var count = random.Below(5);
         Count(count == 0 ? "barrier" : "write");
         var changes = new List<StoreChange>();
+        var kinds = _recordsOnly > 0 && random.Chance(_recordsOnly) ? 3 : 12;
         for (var i = 0; i < count; i++)
         {
             var key = Keys[random.Below(Keys.Length)];
@@ -166,7 +186,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             var owner = Owners[random.Below(Owners.Length)];
             var number = random.Next() >> 1;
             var stamp = (ulong)random.Below(3);
-            changes.Add(random.Below(12) switch
+            changes.Add(random.Below(kinds) switch
             {
                 < 3 => new StoreChange.PutRecord(
                     partition, key, random.Chance(0.5) ? Indexed(number | 3) : Stored(number | 1, random.Chance(0.3) ? null : Text(number, "long value"))),

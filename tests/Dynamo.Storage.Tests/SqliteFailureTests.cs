@@ -39,6 +39,7 @@ public sealed class SqliteFailureTests : IDisposable
         var isFull = true;
         using var engine = SqliteEngine.Open(_folder.Options with
         {
+            RedoLogBytes = 0,
             RetryInterval = TimeSpan.FromMilliseconds(1),
             BeforeCheckpoint = connection =>
             {

@@ -48,8 +48,8 @@ public sealed class StoreImageTests : IDisposable
         // The engine's checkpointer waits until the image is open. Otherwise it could complete the checkpoint that one
         // case must not have, or hold the checkpoint lock, for which SQLite does not wait, in the other.
         using var mayCheckpoint = new ManualResetEventSlim();
-        using var engine =
-            SqliteEngine.Open(_data.Options with { BeforeCheckpoint = _ => mayCheckpoint.Wait(WaitTimeout) });
+        using var engine = SqliteEngine.Open(
+            _data.Options with { RedoLogBytes = 0, BeforeCheckpoint = _ => mayCheckpoint.Wait(WaitTimeout) });
         var written = 0;
         for (var i = 0; i < 3; i++) Write(engine, ref written);
         if (isCheckpointed)

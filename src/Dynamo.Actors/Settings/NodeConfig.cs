@@ -257,6 +257,7 @@ public sealed record NodeConfig
             CacheBytes = reader.Size("dynamo.storage.cache", 64 << 10, 64L << 30),
             RowCacheBytes = reader.SizeOrAuto(
                 "dynamo.storage.row-cache", 0, 64L << 30, SqliteOptions.RowCacheFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)),
+            RedoLogBytes = reader.Size("dynamo.storage.redo-log", 0, 2L << 30),
             MaxBatch = (int)reader.Number("dynamo.storage.max-batch", 1, 100_000),
             Buffer = isBuffered ? buffer : null,
         };

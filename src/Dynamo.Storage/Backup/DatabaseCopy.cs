@@ -19,9 +19,7 @@ internal static class DatabaseCopy
         var options = new SqliteOptions { Folder = Path.GetDirectoryName(source)! };
         using var from = new Connection(source, options, readOnly: true);
         var pageBytes = from.Number("PRAGMA page_size");
-        from.Execute("BEGIN");
-        // The snapshot starts with the transaction's first read.
-        from.Number("SELECT COUNT(*) FROM sqlite_master");
+        OpenStores.BeginSnapshot(from, source);
         using var to = new Connection(target, options, readOnly: false);
         using var copy = raw.sqlite3_backup_init(to.Handle, "main", from.Handle, "main");
         if (copy.IsInvalid) throw SqliteFailure.Of(to.Handle);

@@ -37,9 +37,7 @@ internal sealed class StoreImage : IStoreImage
         try
         {
             _connection = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: true);
-            _connection.Execute("BEGIN");
-            // The snapshot starts with the transaction's first read.
-            _connection.Number("SELECT COUNT(*) FROM sqlite_master");
+            OpenStores.BeginSnapshot(_connection, path);
             (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
             _logHeader = ReadLogHeader();
             _fileBytes = Size(_file);
@@ -51,6 +49,11 @@ internal sealed class StoreImage : IStoreImage
         {
             _connection?.Dispose();
             throw new StoreFailedException(fault.Describe(path));
+        }
+        catch (StoreFailedException)
+        {
+            _connection?.Dispose();
+            throw;
         }
     }
 

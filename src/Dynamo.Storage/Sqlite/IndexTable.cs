@@ -166,21 +166,16 @@ internal sealed class PendingTerms
         _rows.Sort(Compare);
     }
 
-    /// <summary>Returns a page of committed rows, with those of rewritten records replaced by pending ones.</summary>
-    public List<IndexRow> Merge(IEnumerable<(Key Key, IndexRow Row)> committed, int limit)
-    {
-        var page = new List<IndexRow>();
-        var next = 0;
-        using var rows = committed.GetEnumerator();
-        while (page.Count < limit && rows.MoveNext())
-        {
-            if (_records.Count > 0 && _records.Contains(new RecordRow(rows.Current.Row.Partition, rows.Current.Key))) continue;
-            while (page.Count < limit && next < _rows.Count && Compare(_rows[next], rows.Current.Row) < 0) page.Add(_rows[next++]);
-            if (page.Count < limit) page.Add(rows.Current.Row);
-        }
+    /// <summary>Returns whether a row has a pending change.</summary>
+    public bool Replaces(RecordRow row) => _records.Count > 0 && _records.Contains(row);
 
-        while (page.Count < limit && next < _rows.Count) page.Add(_rows[next++]);
-        return page;
+    /// <summary>Returns a page in which pending records replace logged ones, and both replace stored ones.</summary>
+    public List<IndexRow> Merge(Memtable.Snapshot logged, IEnumerable<(Key Key, IndexRow Row)> stored, int limit)
+    {
+        var current = stored.Where(match => new RecordRow(match.Row.Partition, match.Key) is var row
+            && !Replaces(row) && !logged.Contains(row));
+        var durable = MergedPage.Union(logged.Matches, current.Select(static match => match.Row), Compare);
+        return [.. MergedPage.Union(_rows, durable, Compare).Take(limit)];
     }
 
     private int Compare(IndexRow x, IndexRow y)

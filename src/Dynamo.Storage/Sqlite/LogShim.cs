@@ -26,8 +26,8 @@ internal sealed class LogShim : IDisposable
     /// <summary>The suffix that SQLite appends to a database's name for its log.</summary>
     public const string Suffix = "-wal";
 
-    // SQLITE_FCNTL_JOURNAL_POINTER, the size of a frame header, SQLITE_IOERR_FSYNC and EINTR.
-    private const int JournalPointer = 28, FrameHeader = 24, SyncFailed = 10 | (4 << 8), Interrupted = 4;
+    // SQLITE_FCNTL_JOURNAL_POINTER, the size of a frame header, and SQLITE_IOERR_FSYNC.
+    private const int JournalPointer = 28, FrameHeader = 24, SyncFailed = 10 | (4 << 8);
     private const int ReadOffset = 16, WriteOffset = 24, TruncateOffset = 32, SyncOffset = 40, SizeOffset = 48;
 
     // The size of sqlite3_io_methods in versions 1, 2 and 3.
@@ -109,7 +109,7 @@ internal sealed class LogShim : IDisposable
             if (version < 1 || version > TableSizes.Length) return null;
             file = File.OpenHandle(log, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
             // Probe for fdatasync here, where an exception can still be caught.
-            _ = DataSync(file);
+            _ = DiskSync.TryData(file);
             return new LogShim(file, journal, TableSizes[version - 1]);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or DllNotFoundException or EntryPointNotFoundException)
@@ -167,9 +167,7 @@ internal sealed class LogShim : IDisposable
     {
         if (Flush() is var code and not raw.SQLITE_OK) return code;
         if (Syncs++ == 0) return _originalSync(file, flags);
-        while (DataSync(_log) != 0)
-            if (Marshal.GetLastPInvokeError() != Interrupted) return SyncFailed;
-        return raw.SQLITE_OK;
+        return DiskSync.TryData(_log) == 0 ? raw.SQLITE_OK : SyncFailed;
     }
 
     // A failure discards the buffer: the transaction is rolled back, and the next one rewrites the same offsets.
@@ -181,7 +179,4 @@ internal sealed class LogShim : IDisposable
         Writes++;
         return _originalWrite(_file, Marshal.UnsafeAddrOfPinnedArrayElement(_buffer, 0), length, _begin);
     }
-
-    [DllImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    private static extern int DataSync(SafeFileHandle file);
 }

@@ -51,7 +51,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
     /// Hot keys are written several times in a batch, and every write carries its partition's lease until one is durable.
     /// Hint changes are never skipped, because a removal depends on the stored hint.
     /// </remarks>
-    public bool IsOverwritten(StoreChange change, long lastOfBatch)
+    public bool IsOverwritten(StoreChange change, long write, long lastOfBatch)
     {
         var newest = change switch
         {
@@ -61,7 +61,7 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
             _ => null,
         };
         while (newest is not null && newest.Write > lastOfBatch) newest = newest.Older;
-        return newest is not null && !ReferenceEquals(newest.Change, change);
+        return newest is not null && (newest.Write != write || !ReferenceEquals(newest.Change, change));
     }
 
     /// <summary>Removes changes up to the given write, after they have committed or failed.</summary>
@@ -157,7 +157,16 @@ internal sealed class Overlay(HintCounts counts, Func<HintRow, ulong?> stampInDa
 }
 
 /// <summary>The primary key of a record.</summary>
-internal readonly record struct RecordRow(PartitionId Partition, Key Key);
+internal readonly record struct RecordRow(PartitionId Partition, Key Key)
+{
+    /// <summary>Returns the row that a change puts or removes, or null if it changes something else.</summary>
+    public static RecordRow? Of(StoreChange change) => change switch
+    {
+        StoreChange.PutRecord put => new RecordRow(put.Partition, put.Key),
+        StoreChange.RemoveRecord remove => new RecordRow(remove.Partition, remove.Key),
+        _ => null,
+    };
+}
 
 /// <summary>The primary key of a hint.</summary>
 internal readonly record struct HintRow(NodeId Owner, Key Key);
@@ -180,6 +189,29 @@ internal static class MergedPage
         selected.Sort(static (x, y) => x.Key.CompareTo(y.Key));
         return selected;
     }
+
+    /// <summary>Merges two sorted inputs lazily. Of two equal items, only the newer one is returned.</summary>
+    public static IEnumerable<T> Union<T>(IReadOnlyList<T> newer, IEnumerable<T> older, Comparison<T> compare)
+    {
+        return newer.Count == 0 ? older : Merge();
+
+        IEnumerable<T> Merge()
+        {
+            var next = 0;
+            foreach (var item in older)
+            {
+                while (next < newer.Count && compare(newer[next], item) < 0) yield return newer[next++];
+                yield return next < newer.Count && compare(newer[next], item) == 0 ? newer[next++] : item;
+            }
+
+            while (next < newer.Count) yield return newer[next++];
+        }
+    }
+
+    /// <summary>Merges two inputs that are sorted by key, as <see cref="Union"/> does.</summary>
+    public static IEnumerable<(Key Key, T Item)> UnionByKey<T>(
+        IReadOnlyList<(Key Key, T Item)> newer, IEnumerable<(Key Key, T Item)> older) =>
+        Union(newer, older, static (x, y) => x.Key.CompareTo(y.Key));
 
     /// <summary>Merges two inputs in key order, reading no more of <paramref name="rows"/> than needed.</summary>
     /// <remarks>The page ends early at the byte limit, so only an empty page marks the end of the scan.</remarks>

@@ -178,4 +178,7 @@ internal sealed class RowSlab(int capacity)
 /// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
 /// <param name="BodyBytes">The length of its body.</param>
 /// <param name="Indexed">A copy of the body if it has index terms; otherwise null.</param>
-internal readonly record struct RowSummary(RowKind Kind, int BodyBytes, byte[]? Indexed);
+internal readonly record struct RowSummary(RowKind Kind, int BodyBytes, byte[]? Indexed)
+{
+    public RowSize Size => new(Kind == RowKind.Deleted, BodyBytes);
+}

@@ -170,6 +170,19 @@ internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, Row
     /// <summary>Packs a record, sharing its bytes.</summary>
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
 
+    /// <summary>Packs a record, and returns its index terms.</summary>
+    public static PackedRow Of(StoredRecord stored, out IReadOnlyList<IndexedTerm> terms, WireWriter? scratch = null)
+    {
+        var body = RecordCodec.ToBytes(stored.Record, scratch);
+        terms = IndexRows.TermsOf(body);
+        var kind = stored.Record.IsDeleted ? RowKind.Deleted : terms.Count > 0 ? RowKind.Indexed : RowKind.Plain;
+        return new PackedRow(body, stored.Generation, stored.Floor, kind);
+    }
+
+    public RowSize Size => new(Kind == RowKind.Deleted, Body.Length);
+
+    public IReadOnlyList<IndexedTerm> Terms() => Kind == RowKind.Indexed ? IndexRows.TermsOf(Body) : [];
+
     /// <summary>The record, which shares its bytes with the row.</summary>
     public StoredRecord Stored() => new(RecordCodec.OfBytes(Body), Generation, Floor);
 }

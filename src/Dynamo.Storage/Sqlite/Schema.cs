@@ -15,6 +15,7 @@ namespace Dynamo.Storage;
 ///   tally   one row: open count, record count, tombstone count
 ///   size    p | records | bytes                                       estimates, see PartitionSizes
 ///   unmoved p | b | n | looked                                        migration progress, see FormatMigrator
+///   redo, superseded                                                  the redo log's state, see RedoManifest
 ///
 ///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted = RowKind,
 ///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries,
@@ -29,8 +30,12 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal static class Schema
 {
-    /// <summary>The format version that this code writes. Higher versions are rejected.</summary>
+    /// <summary>The format version of a database that holds all data: a backup, or a store that was closed.</summary>
     public const int Version = 3;
+
+    /// <summary>The format version while the redo log holds writes, which a release without it would lose.</summary>
+    /// <remarks>Higher versions are rejected.</remarks>
+    public const int VersionWithRedoLog = 4;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -102,15 +107,16 @@ internal static class Schema
         else
         {
             CheckOwner(connection, path);
-            if (version > Version)
+            if (version > VersionWithRedoLog)
                 throw new StorageOpenException(
-                    $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {Version}.");
+                    $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {VersionWithRedoLog}.");
             if (version == 1) connection.Execute(UpgradeFromFormat1);
-            if (version < Version || !IndexTable.HasIntactFields(connection)) connection.Execute($"{RestartMigration}; PRAGMA user_version = {Version}");
+            if (version < Version || !IndexTable.HasIntactFields(connection)) connection.Execute(RestartMigration);
+            if (version < Version) connection.Execute($"PRAGMA user_version = {Version}");
             IndexTable.RemoveUnusedFields(connection);
         }
 
-        connection.Execute($"{Sizes}; UPDATE tally SET opened = opened + 1; COMMIT");
+        connection.Execute($"{Sizes}; {RedoManifest.Tables}; UPDATE tally SET opened = opened + 1; COMMIT");
         return connection.Number("SELECT opened FROM tally");
     }
 

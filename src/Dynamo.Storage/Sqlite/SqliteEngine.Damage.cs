@@ -74,7 +74,7 @@ public sealed partial class SqliteEngine
         }
         catch (StoreFailedException fault) when (fault.InnerException is SqliteFailure)
         {
-            return _sizes.All().Count;
+            return _totals.Sizes.All().Count;
         }
     }
 }

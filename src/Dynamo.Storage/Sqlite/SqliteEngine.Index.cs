@@ -17,7 +17,11 @@ public sealed partial class SqliteEngine
         if (new KeyRange(range.Bucket, null).BucketUtf8 is not { } bucket || limit < 1) return [];
         var pending = new PendingTerms(_overlay.Records, bucket, range);
         var damaged = new List<OrphanedTerm>();
-        var page = Query(reader => pending.Merge(reader.Index.Scan(bucket, range, damaged), limit));
+        var page = Query(reader =>
+        {
+            using var logged = _memtable.ScanIndex(range, pending.Replaces, limit);
+            return pending.Merge(logged, reader.Index.Scan(bucket, range, damaged), limit);
+        });
         foreach (var row in damaged) _writer.QueueMaintenance(connection => connection.RepairTerm(row));
         return page;
     }
@@ -32,7 +36,9 @@ public sealed partial class SqliteEngine
         _ = ScanKeys(partition, before.Bucket, before, 1);
         var pending = PendingRecords(partition, new KeyRange(before.Bucket, null))
             .Where(row => row.Key.CompareTo(before) < 0).ToDictionary(static row => row.Key, static row => row.Pending);
-        var page = Query(reader => reader.KeysBefore(partition, before)
+        var logged = _memtable.KeysBefore(partition, before, (long)limit + pending.Count);
+        var page = Query(reader => MergedPage
+            .Union(logged, reader.KeysBefore(partition, before), static (x, y) => y.Key.CompareTo(x.Key))
             .Where(row => !pending.ContainsKey(row.Key)).Take(limit).ToList());
         foreach (var (key, latest) in pending)
             if (latest.Change is StoreChange.PutRecord put) page.Add((key, put.Stored.Record.IsDeleted));

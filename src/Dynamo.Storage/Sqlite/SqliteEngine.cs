@@ -5,8 +5,9 @@ namespace Dynamo.Storage;
 
 /// <summary>A store in one SQLite database with a write-ahead log and group commit.</summary>
 /// <remarks>
-/// One writer thread commits the queued writes of all partitions. Reads run concurrently on their own connections and
-/// see queued changes through an overlay. Recently used records are served from <see cref="RowCache"/>, so corruption
+/// One writer thread commits the queued writes of all partitions, small records to a redo log and everything else to
+/// the database. Reads run concurrently on their own connections, and see queued changes through an overlay and logged
+/// records through a memtable. Recently used records are served from <see cref="RowCache"/>, so corruption
 /// of their rows goes unnoticed meanwhile. Every row has a checksum; see <see cref="Schema"/> for the tables. With
 /// <see cref="SqliteOptions.Buffer"/> this is the <c>buffered</c> engine, and the overlay is the object buffer.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local persistence component) and 6.1 (object buffer).
@@ -14,7 +15,7 @@ namespace Dynamo.Storage;
 /// </remarks>
 public sealed partial class SqliteEngine : IStorageEngine
 {
-    /// <summary>The database's file name within the folder; SQLite puts two more beside it.</summary>
+    /// <summary>The database's file name within the folder. The names of its logs start with it.</summary>
     public const string FileName = "store.db";
 
     // Hint stamps and large body ids are the open count followed by a 40-bit counter: 8 million opens, 10^12 ids each.
@@ -27,7 +28,8 @@ public sealed partial class SqliteEngine : IStorageEngine
     private readonly ReaderPool _readers;
     private readonly HintCounts _hintCounts;
     private readonly Overlay _overlay;
-    private readonly PartitionSizes _sizes;
+    private readonly StoreTotals _totals;
+    private readonly Memtable _memtable = new();
     private readonly RowCache _cache;
     private readonly Writer _writer;
     private readonly FormatMigrator _migrator;
@@ -55,16 +57,17 @@ public sealed partial class SqliteEngine : IStorageEngine
             CorruptKeys.DiscardUnreachableHints(first);
             _discardStamps = new DiscardStamps(first);
             _hintCounts = HintCounts.Read(first);
-            _sizes = PartitionSizes.Read(first);
+            _totals = new StoreTotals(first);
             scanned = FormatMigrator.ReadProgress(first);
         }
 
         _readers = new ReaderPool(_path, options);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
         _cache = new RowCache(options.RowCacheBytes);
-        var transactions = new TransactionRunner(_path, options, _sizes, _cache, () => ++_lastLargeId);
+        var transactions = new TransactionRunner(_path, options, _totals, _cache, _memtable, () => ++_lastLargeId);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);
+        OpenStores.Add(_path, _writer);
     }
 
     /// <summary>The data directory.</summary>
@@ -116,6 +119,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         {
             // Delete the log first: a leftover log would be applied to the next database.
             foreach (var file in (string[])[path + "-wal", path + "-shm", path]) File.Delete(file);
+            foreach (var file in RedoFile.PathsOf(path)) File.Delete(file);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -160,8 +164,15 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
     {
-        var pending = PendingRecords(partition, KeyRange.OfRows(whole, after));
-        return Query(reader => reader.ReadRows(partition, whole, after, pending, limit, MaxPageBytes, take));
+        var range = KeyRange.OfRows(whole, after);
+        var queued = PendingRecords(partition, range).ConvertAll(static row => (row.Key, Body:
+            row.Pending.Change is StoreChange.PutRecord put ? RecordCodec.ToBytes(put.Stored.Record) : null));
+        return Query(reader =>
+        {
+            var logged = _memtable.Records(partition, range, queued.Select(static row => row.Key), limit, MaxPageBytes)
+                .Select(static (Key, byte[]?) (row) => (row.Key, row.Stored is { } stored ? RecordCodec.ToBytes(stored.Record) : []));
+            return reader.ReadRows(partition, whole, after, [.. MergedPage.UnionByKey(queued, logged)], limit, MaxPageBytes, take);
+        });
     }
 
     public IReadOnlyList<(Key Key, StoredRecord Stored)> ScanOutlines(PartitionId partition, Key? after, int limit) =>
@@ -173,8 +184,9 @@ public sealed partial class SqliteEngine : IStorageEngine
         var range = new KeyRange(bucket, after);
         if (range.IsEmpty) return [];
         var pending = PendingRecords(partition, range);
-        return ScanRecords((reader, corrupt) =>
-            MergedPage.Of<bool, (Key, bool)>(reader.Keys(partition, range, corrupt), pending, limit, Merge));
+        var logged = _memtable.Keys(partition, range, (long)limit + pending.Count);
+        return ScanRecords((reader, corrupt) => MergedPage.Of<bool, (Key, bool)>(
+            MergedPage.UnionByKey(logged, reader.Keys(partition, range, corrupt)), pending, limit, Merge));
 
         static bool Merge(Key key, bool _, bool deleted, Pending? latest, out (Key, bool) result)
         {
@@ -189,7 +201,8 @@ public sealed partial class SqliteEngine : IStorageEngine
         var withRemovals = new HashSet<PartitionId>();
         foreach (var (row, latest) in _overlay.Records.All())
             (latest.Change is StoreChange.PutRecord ? added : withRemovals).Add(row.Partition);
-        var partitions = new SortedSet<PartitionId>(Query(reader => reader.Partitions()));
+        var partitions = new SortedSet<PartitionId>(_memtable.Partitions());
+        partitions.UnionWith(Query(reader => reader.Partitions()));
         partitions.UnionWith(added);
 
         // A partition with only pending removals may now be empty.
@@ -200,7 +213,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     }
 
     /// <remarks>As of the last commit.</remarks>
-    public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes() => _sizes.All();
+    public ImmutableSortedDictionary<PartitionId, PartitionSize> Sizes() => _totals.Sizes.All();
 
     public GenerationLease? Lease(PartitionId partition) =>
         _overlay.Leases.Newest(partition)?.Change is StoreChange.PutLease put
@@ -213,7 +226,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     /// <remarks>Records and tombstones are as of the last commit.</remarks>
     public StoreCounts Counts()
     {
-        var (records, tombstones) = _writer.Transactions.Counts;
+        var (records, tombstones) = _totals.Counts;
         return new StoreCounts(records, tombstones, CountPartitions());
     }
 
@@ -234,6 +247,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     public void Dispose()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
+        OpenStores.Remove(_path);
         _migrator.Dispose();
         _writer.Finish();
         // Close the writer last: only the last connection checkpoints the log into store.db, and a reader cannot.
@@ -247,6 +261,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         try
         {
             var commits = _cache.Commits;
+            if (_memtable.Read(row) is { } logged) return logged;
             var (read, found) = _readers.Read(
                 reader => (reader.Record(row.Partition, row.Key, longerThan, _cache.MaxBodyBytes, out var found), found));
             if (found is not null) _cache.AddRead(row, found, commits);
@@ -264,15 +279,24 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     private List<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit, bool metadataOnly)
     {
-        var pending = PendingRecords(partition, new KeyRange(null, after));
-        return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord, (Key, StoredRecord Stored)>(
-            reader.Records(partition, after, metadataOnly, corrupt), pending, limit, Merge, MaxPageBytes,
-            static row => row.Stored.Record.BodyBytes));
-
-        static bool Merge(Key key, bool _, StoredRecord stored, Pending? latest, out (Key, StoredRecord) result)
+        var range = new KeyRange(null, after);
+        var pending = PendingRecords(partition, range);
+        return ScanRecords((reader, corrupt) =>
         {
-            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored : stored);
-            return latest?.Change is not StoreChange.RemoveRecord;
+            var logged = _memtable.Records(partition, range, pending.Select(static row => row.Key), limit, MaxPageBytes);
+            var stored = reader.Records(partition, after, metadataOnly, corrupt)
+                .Select(static (Key, StoredRecord?) (row) => row);
+            return MergedPage.Of<StoredRecord?, (Key, StoredRecord Stored)>(
+                MergedPage.UnionByKey(logged, stored), pending, limit, Merge, MaxPageBytes,
+                static row => row.Stored.Record.BodyBytes);
+        });
+
+        // A corrupt record of the redo log is null. It is skipped, and so is the older row that it replaces.
+        static bool Merge(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord) result)
+        {
+            var current = latest is null ? stored : (latest.Change as StoreChange.PutRecord)?.Stored;
+            result = (key, current!);
+            return current is not null;
         }
     }
 

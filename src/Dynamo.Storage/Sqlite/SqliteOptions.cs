@@ -42,6 +42,10 @@ public sealed record SqliteOptions
     /// <summary>The size of the cache of recently used records in bytes; 0 disables it. Default: 16 MiB.</summary>
     public long RowCacheBytes { get; init; } = MinRowCache;
 
+    /// <summary>The size of the redo log in bytes, from 0 to 2 GiB; 0 disables it. Default: 256 MiB.</summary>
+    /// <remarks>A larger log saves disk writes, but needs more memory and prolongs a stop or a recovery.</remarks>
+    public long RedoLogBytes { get; init; } = 256 << 20;
+
     /// <summary>The maximum number of writes in one transaction, 1 or more. Default: 512.</summary>
     public int MaxBatch { get; init; } = 512;
 
@@ -78,14 +82,23 @@ public sealed record SqliteOptions
     /// </remarks>
     internal TimeSpan BarrierFailureWindow { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>The time without writes after which the redo log is flushed. Default: 10 s.</summary>
+    internal TimeSpan FlushAfterIdle { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Whether to migrate rows from older formats. Not worthwhile for a store that is read once.</summary>
     internal bool Migrates { get; init; } = true;
 
     /// <summary>Whether this is a read-only backup, which may be in an older format.</summary>
     internal bool IsBackup { get; init; }
 
-    /// <summary>For tests: called by the writer thread with its connection before each transaction.</summary>
+    /// <summary>For tests: called by the writer thread with its connection before each batch or maintenance.</summary>
     internal Action<sqlite3>? BeforeTransaction { get; init; }
+
+    /// <summary>For tests: called by the writer thread with its connection before each flush step.</summary>
+    internal Action<sqlite3>? BeforeFlush { get; init; }
+
+    /// <summary>For tests: called by the writer thread between writing a frame of the redo log and syncing it.</summary>
+    internal Action? BeforeRedoSync { get; init; }
 
     /// <summary>For tests: called with the checkpoint connection before each checkpoint.</summary>
     internal Action<sqlite3>? BeforeCheckpoint { get; init; }
@@ -100,6 +113,7 @@ public sealed record SqliteOptions
         Require(!string.IsNullOrWhiteSpace(Folder), "The storage folder is empty.");
         Require(CacheBytes >= 64 << 10, $"The storage cache is {CacheBytes} bytes; at least 65536 are needed.");
         Require(RowCacheBytes >= 0, $"The storage row cache is {RowCacheBytes} bytes; it must be 0 or more.");
+        Require(RedoLogBytes is >= 0 and <= 2L << 30, $"The storage redo log is {RedoLogBytes} bytes; it must be 0 to 2 GiB.");
         Require(MaxBatch >= 1, $"The storage batch is {MaxBatch} writes; it must be 1 or more.");
         Require(MaxQueued >= 1, $"The storage queue is {MaxQueued} writes; it must be 1 or more.");
         Require(MaxQueuedBytes >= 1, $"The storage queue is {MaxQueuedBytes} bytes; it must be 1 or more.");

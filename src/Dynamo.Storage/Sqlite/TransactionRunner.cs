@@ -1,100 +1,179 @@
+using Dynamo.Core;
+
 namespace Dynamo.Storage;
 
-/// <summary>Runs the <see cref="Writer"/> thread's transactions, and reconnects after a failure.</summary>
+/// <summary>Runs the <see cref="Writer"/> thread's commits and flushes, and reconnects after a failure.</summary>
 /// <remarks>Methods that return a string return the error message, or null once the transaction is durable.</remarks>
 internal sealed class TransactionRunner : IDisposable
 {
     // Partition sizes are estimates, and saving them in every commit would cost an extra page.
     private const int CommitsPerSave = 1024;
 
+    // No commit waits for a flush at shutdown, so its steps can be larger.
+    private const int RowsPerFinalStep = 4096;
+
     private readonly string _path;
     private readonly SqliteOptions _options;
-    private readonly PartitionSizes _sizes;
+    private readonly StoreTotals _totals;
     private readonly RowCache _cache;
-    private readonly Func<long> _nextLargeId;
+    private readonly Func<WriterConnection> _connect;
     private readonly Checkpointer _checkpointer;
+    private readonly RedoLog _log;
+    private readonly FlushSchedule _schedule;
+    private readonly List<StoreChange> _changes = [];
     private WriterConnection? _connection;
-    private long _records, _tombstones, _commits;
-    private volatile string? _error;
+    private long _unsavedCommits, _probeAt, _bypassLogUntil;
+    private int _suspensions;
+    private volatile string? _error, _flushError;
 
     public TransactionRunner(
-        string path, SqliteOptions options, PartitionSizes sizes, RowCache cache, Func<long> nextLargeId)
+        string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, Func<long> nextLargeId)
     {
-        (_path, _options, _sizes, _cache, _nextLargeId) = (path, options, sizes, cache, nextLargeId);
-        _connection = new WriterConnection(path, options, cache, nextLargeId);
-        _records = _connection.Number("SELECT records FROM tally");
-        _tombstones = _connection.Number("SELECT tombstones FROM tally");
+        (_path, _options, _totals, _cache) = (path, options, totals, cache);
+        _connect = () => new WriterConnection(path, options, cache, memtable, nextLargeId);
+        _connection = _connect();
+        _log = new RedoLog(path, options, cache, totals, memtable);
+        try
+        {
+            _log.Recover(_connection);
+        }
+        catch
+        {
+            _log.Dispose();
+            _connection.Dispose();
+            throw;
+        }
+
+        _schedule = new FlushSchedule(_log, options);
         _checkpointer = new Checkpointer(path, options);
     }
 
     /// <summary>The error of the last batch or probe, or null if it succeeded.</summary>
     public string? Error => _error;
 
-    /// <inheritdoc cref="Checkpointer.Error"/>
-    public string? CheckpointError => _checkpointer.Error;
+    /// <summary>The error of the last flush step or checkpoint, or null. Such a failure loses no data.</summary>
+    public string? BackgroundError => _flushError ?? _checkpointer.Error;
 
-    /// <summary>The number of committed records, and how many of them are tombstones.</summary>
-    public (long Records, long Tombstones) Counts => (Volatile.Read(ref _records), Volatile.Read(ref _tombstones));
+    /// <inheritdoc cref="StoreTotals.Counts"/>
+    public (long Records, long Tombstones) Counts => _totals.Counts;
+
+    private static long Now => Environment.TickCount64;
+
+    private long RetryTime => Now + (long)_options.RetryInterval.TotalMilliseconds;
 
     /// <summary>Commits a batch, skipping the changes that a later one in the batch replaces.</summary>
-    public string? Commit(List<QueuedWrite> batch, Overlay overlay) => _error = Attempt(connection =>
+    public string? Commit(List<QueuedWrite> batch, Overlay overlay)
     {
         var last = batch[^1].Number;
-        connection.Begin();
         foreach (var write in batch)
             foreach (var change in write.Changes)
-                if (!overlay.IsOverwritten(change, last)) connection.Apply(change);
-        if (++_commits % CommitsPerSave == 0) connection.SaveSizes(_sizes.TakeUnsaved());
-        CommitAndCount(connection);
-    });
+                if (!overlay.IsOverwritten(change, write.Number, last)) _changes.Add(change);
+        _unsavedCommits++;
+        _schedule.OnWrite(Now);
+        var error = Attempt(CommitChanges, _options.BeforeTransaction);
+        _changes.Clear();
+        return SetError(error);
+    }
 
     /// <summary>Runs maintenance in a transaction. A failure does not set <see cref="Error"/>.</summary>
-    public string? Run(Action<WriterConnection> work) => Attempt(connection =>
-    {
-        connection.Begin();
-        work(connection);
-        CommitAndCount(connection);
-    });
-
-    /// <summary>Tests whether the disk accepts writes, and updates <see cref="Error"/>.</summary>
-    public void Probe() => _error = Attempt(static connection => connection.Probe());
-
-    /// <summary>Saves the partition sizes at shutdown. A failure is harmless: the next start corrects them.</summary>
-    public void SaveSizes()
-    {
-        if (_connection is not { } connection || _error is not null) return;
-        try
+    public string? Run(Action<WriterConnection> work) => Attempt(
+        connection =>
         {
             connection.Begin();
-            connection.SaveSizes(_sizes.TakeUnsaved());
-            connection.Commit();
-        }
-        catch (SqliteFailure)
-        {
-            connection.TryRollback();
-        }
+            work(connection);
+            _totals.Add(connection.Commit());
+        },
+        _options.BeforeTransaction);
+
+    /// <summary>Returns the time until <see cref="RunBackgroundWork"/> has work, or null if it has none.</summary>
+    public TimeSpan? TimeUntilBackgroundWork()
+    {
+        var next = Math.Min(_schedule.NextStep() ?? long.MaxValue, _error is null ? long.MaxValue : _probeAt);
+        return next == long.MaxValue ? null : TimeSpan.FromMilliseconds(Math.Max(0, next - Now));
+    }
+
+    /// <summary>Probes a failing disk and takes a flush step, if they are due.</summary>
+    /// <param name="batchSize">The number of writes in the batch that was just committed, or 0.</param>
+    public void RunBackgroundWork(int batchSize)
+    {
+        if (_error is not null && Now >= _probeAt)
+            SetError(Attempt(static connection => connection.Probe(), _options.BeforeTransaction));
+        if (_schedule.NextStep() <= Now) FlushStep(FlushSchedule.RowsPerStep(batchSize), out _);
+    }
+
+    /// <summary>Makes commits bypass the redo log (1), or ends that (-1). Calls nest. Thread-safe.</summary>
+    public void SuspendRedoLog(int change) => Interlocked.Add(ref _suspensions, change);
+
+    /// <summary>Moves rows from the redo log to the database, sealing the active segment if no other is left.</summary>
+    public string? FlushStep(int maxRows, out bool isEmpty)
+    {
+        isEmpty = _log.IsEmpty;
+        if (isEmpty) return null;
+        if (_log.Flushing is null) _log.Seal();
+        _flushError = Attempt(connection => _log.FlushStep(connection, maxRows), _options.BeforeFlush);
+        _schedule.OnStep(Now, succeeded: _flushError is null);
+        isEmpty = _log.IsEmpty;
+        return _flushError;
+    }
+
+    /// <summary>Flushes the redo log and saves the partition sizes. After a failure, the next start does so.</summary>
+    public void Finish()
+    {
+        for (var isEmpty = false; !isEmpty;)
+            if (FlushStep(RowsPerFinalStep, out isEmpty) is not null) return;
+        if (_connection is null || _error is not null) return;
+        Attempt(
+            connection =>
+            {
+                connection.Begin();
+                SaveSizes(connection);
+                connection.Commit();
+            },
+            before: null);
     }
 
     public void StopCheckpoints() => _checkpointer.Dispose();
 
-    /// <summary>Closes the connection. Call <see cref="StopCheckpoints"/> first.</summary>
-    public void Dispose() => _connection?.Dispose();
-
-    private void CommitAndCount(WriterConnection connection)
+    /// <summary>Closes the connection and the redo log. Call <see cref="StopCheckpoints"/> first.</summary>
+    public void Dispose()
     {
-        var (records, tombstones) = connection.Commit();
-        _sizes.Add(connection.SizeDeltas);
-        Volatile.Write(ref _records, _records + records);
-        Volatile.Write(ref _tombstones, _tombstones + tombstones);
+        _connection?.Dispose();
+        _log.Dispose();
+        _log.DeleteIfEmpty();
     }
 
-    private string? Attempt(Action<WriterConnection> transaction)
+    // While the database fails, commits go to it directly: they must not be acknowledged and pile up in the log.
+    private void CommitChanges(WriterConnection connection)
+    {
+        var isHealthy = _error is null && _flushError is null && Now >= _bypassLogUntil;
+        if (isHealthy && Volatile.Read(ref _suspensions) == 0 && _log.Accepts(_changes))
+        {
+            if (_log.TryAppend(connection, _changes)) return;
+            _bypassLogUntil = RetryTime;
+        }
+
+        _log.WriteThrough(connection, _changes, _unsavedCommits < CommitsPerSave ? null : () => SaveSizes(connection));
+    }
+
+    private void SaveSizes(WriterConnection connection)
+    {
+        _unsavedCommits = 0;
+        connection.SaveSizes(_totals.Sizes.TakeUnsaved());
+    }
+
+    private string? SetError(string? error)
+    {
+        _probeAt = RetryTime;
+        return _error = error;
+    }
+
+    private string? Attempt(Action<WriterConnection> transaction, Action<SQLitePCL.sqlite3>? before)
     {
         try
         {
-            var connection = _connection ??= new WriterConnection(_path, _options, _cache, _nextLargeId);
+            var connection = _connection ??= _connect();
             _checkpointer.Finish(connection);
-            _options.BeforeTransaction?.Invoke(connection.Handle);
+            before?.Invoke(connection.Handle);
             transaction(connection);
             _checkpointer.Wrote(connection.TakePagesWritten());
             return null;

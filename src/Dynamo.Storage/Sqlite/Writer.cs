@@ -6,22 +6,24 @@ namespace Dynamo.Storage;
 /// <summary>The single writer thread. It group-commits the writes queued during the previous commit.</summary>
 /// <remarks>
 /// Each round takes a batch from the <see cref="CommitQueue"/>, commits it through the <see cref="TransactionRunner"/>,
-/// removes it from the overlay, and only then invokes its <see cref="WriteCallbacks"/>. While writes fail, an idle
-/// writer probes the disk so that the store recovers as soon as the disk does.
+/// removes it from the overlay, and only then invokes its <see cref="WriteCallbacks"/>. Between batches it flushes
+/// the <see cref="RedoLog"/>, and while writes fail it probes the disk so that the store recovers when the disk does.
 /// </remarks>
 internal sealed class Writer : IDisposable
 {
     // Bounds fire-and-forget maintenance, which has no backpressure.
     private const int MaxQueuedMaintenance = 64;
 
+    // A backup waits for these steps, so they are larger than those of an ordinary flush.
+    private const int RowsPerBackupStep = 512;
+
     private readonly List<QueuedWrite> _batch = [];
     private readonly Overlay _overlay;
-    private readonly TimeSpan _retryInterval;
     private readonly Thread _thread;
 
     public Writer(SqliteOptions options, Overlay overlay, TransactionRunner transactions)
     {
-        (_overlay, _retryInterval, Transactions) = (overlay, options.RetryInterval, transactions);
+        (_overlay, Transactions) = (overlay, transactions);
         Queue = new CommitQueue(options, overlay, new WriteBuffer(options.Buffer, transactions));
         _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-writer" };
         _thread.Start();
@@ -36,18 +38,28 @@ internal sealed class Writer : IDisposable
     public WriterMetrics Metrics { get; } = new();
 
     /// <summary>The current write error, or null if writes work.</summary>
-    public string? Error => Transactions.Error ?? Transactions.CheckpointError ?? Callbacks.Failure;
+    public string? Error => Transactions.Error ?? Transactions.BackgroundError ?? Callbacks.Failure;
 
     /// <summary>Runs maintenance in its own transaction and waits. Returns the error message, or null.</summary>
     /// <remarks>The work must not change anything that reads return.</remarks>
-    public string? RunMaintenance(Action<WriterConnection> work)
+    public string? RunMaintenance(Action<WriterConnection> work) => RunOnThread(() => Transactions.Run(work));
+
+    /// <summary>Flushes the redo log and runs an action while it stays empty. Writes continue meanwhile.</summary>
+    /// <exception cref="StoreFailedException">The flush failed.</exception>
+    public void WithEmptyRedoLog(Action action)
     {
-        // A write's callback may call this on the writer thread, where waiting would deadlock.
-        if (Thread.CurrentThread == _thread) return Transactions.Run(work);
-        var result = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return Queue.TryEnqueueMaintenance(() => result.SetResult(Transactions.Run(work)), int.MaxValue)
-            ? result.Task.GetAwaiter().GetResult()
-            : WriteFailures.StoreClosed;
+        Transactions.SuspendRedoLog(1);
+        try
+        {
+            for (var isEmpty = false; !isEmpty;)
+                if (RunOnThread(() => Transactions.FlushStep(RowsPerBackupStep, out isEmpty)) is { } error)
+                    throw new StoreFailedException(error);
+            action();
+        }
+        finally
+        {
+            Transactions.SuspendRedoLog(-1);
+        }
     }
 
     /// <summary>Queues maintenance without waiting. It is dropped if the queue is full.</summary>
@@ -70,17 +82,27 @@ internal sealed class Writer : IDisposable
     /// <summary>Closes the database. Call <see cref="Finish"/> first.</summary>
     public void Dispose() => Transactions.Dispose();
 
+    private string? RunOnThread(Func<string?> work)
+    {
+        // A write's callback may call this on the writer thread, where waiting would deadlock.
+        if (Thread.CurrentThread == _thread) return work();
+        var result = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        return Queue.TryEnqueueMaintenance(() => result.SetResult(work()), int.MaxValue)
+            ? result.Task.GetAwaiter().GetResult()
+            : WriteFailures.StoreClosed;
+    }
+
     private void Run()
     {
-        while (Queue.TakeBatch(_batch, timeout: Transactions.Error is null ? null : _retryInterval))
+        while (Queue.TakeBatch(_batch, Transactions.TimeUntilBackgroundWork()))
         {
             var maintenance = Queue.TakeMaintenance();
             if (_batch.Count > 0) WriteBatch();
-            else if (maintenance is null) Transactions.Probe();
             maintenance?.Invoke();
+            Transactions.RunBackgroundWork(_batch.Count);
         }
 
-        Transactions.SaveSizes();
+        Transactions.Finish();
     }
 
     private void WriteBatch()

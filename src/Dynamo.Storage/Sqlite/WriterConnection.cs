@@ -14,21 +14,23 @@ internal sealed class WriterConnection : Connection
     private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
         _putLease, _putCell, _updateCounts, _saveSize;
 
-    private readonly Dictionary<PartitionId, PartitionSize> _sizeDeltas = [];
+    // Flushed rows change the table of counts, but not the totals, which have included them since they were logged.
+    private readonly CountChanges _counts = new(), _flushedCounts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _changed = [];
     private readonly RowCache _cache;
+    private readonly Memtable _memtable;
     private readonly LargeBodies _bodies;
     private readonly IndexTable _index;
     private readonly Func<long> _nextLargeId;
     private readonly LogShim? _shim;
     private Statement? _selectRecord;
-    private long _recordDelta, _tombstoneDelta;
 
     /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
-    public WriterConnection(string path, SqliteOptions options, RowCache cache, Func<long> nextLargeId)
+    public WriterConnection(string path, SqliteOptions options, RowCache cache, Memtable memtable, Func<long> nextLargeId)
         : base(path, options, readOnly: false)
     {
         _cache = cache;
+        _memtable = memtable;
         _nextLargeId = nextLargeId;
         _bodies = new LargeBodies(this);
         _index = new IndexTable(this);
@@ -72,23 +74,21 @@ internal sealed class WriterConnection : Connection
     /// <summary>Begins a transaction, waiting for the write lock.</summary>
     public void Begin()
     {
-        (_recordDelta, _tombstoneDelta) = (0, 0);
-        _sizeDeltas.Clear();
+        _counts.Clear();
+        _flushedCounts.Clear();
         _changed.Clear();
         _begin.Run();
     }
 
-    /// <summary>Commits, and returns the change in the record and tombstone counts.</summary>
-    public (long Records, long Tombstones) Commit()
+    /// <summary>Commits, and returns the change in the totals. It is valid until the next transaction.</summary>
+    public CountChanges Commit()
     {
-        if (_recordDelta != 0 || _tombstoneDelta != 0) _updateCounts.Bind(1, _recordDelta).Bind(2, _tombstoneDelta).Run();
+        var (records, tombstones) = (_counts.Records + _flushedCounts.Records, _counts.Tombstones + _flushedCounts.Tombstones);
+        if (records != 0 || tombstones != 0) _updateCounts.Bind(1, records).Bind(2, tombstones).Run();
         _commit.Run();
         _cache.Commit(_changed);
-        return (_recordDelta, _tombstoneDelta);
+        return _counts;
     }
-
-    /// <summary>The change in each partition's size since the last <see cref="Begin"/>.</summary>
-    public IReadOnlyCollection<KeyValuePair<PartitionId, PartitionSize>> SizeDeltas => _sizeDeltas;
 
     /// <summary>Saves partition sizes in the open transaction.</summary>
     public void SaveSizes(IEnumerable<KeyValuePair<PartitionId, PartitionSize>> sizes)
@@ -124,14 +124,10 @@ internal sealed class WriterConnection : Connection
         switch (change)
         {
             case StoreChange.PutRecord put:
-                PutRecord(put);
+                PutRecord(new RecordRow(put.Partition, put.Key), put.Stored);
                 break;
             case StoreChange.RemoveRecord remove:
-                if (!ReleaseRow(remove.Partition, remove.Key, out var terms)) return;
-                _index.Change(remove.Partition, remove.Key, terms, []);
-                _changed.Add((new RecordRow(remove.Partition, remove.Key), null));
-                _removeRecord.Bind(1, remove.Partition.Index).Bind(2, remove.Key.BucketUtf8).Bind(3, remove.Key.Name)
-                    .Run();
+                RemoveRecord(new RecordRow(remove.Partition, remove.Key));
                 break;
             case StoreChange.PutHint put:
                 PutHint(put.Hint);
@@ -154,6 +150,29 @@ internal sealed class WriterConnection : Connection
         }
     }
 
+    /// <summary>Stores a record of the redo log in the open transaction. A corrupt one becomes a corrupt row.</summary>
+    /// <remarks>Keeping the previous row instead would silently bring back an older value.</remarks>
+    public void Flush(RecordRow id, LoggedRow logged)
+    {
+        var stored = logged.Read();
+        var previous = ReadPrevious(id);
+        _flushedCounts.Replace(id, previous?.Size, logged.Size);
+        if (stored is not null)
+        {
+            Replace(id, previous, stored);
+            return;
+        }
+
+        Release(id, previous, []);
+        var kind = logged.Size.IsDeleted ? RowKind.Deleted : RowKind.Plain;
+        var invalidSum = ~Rows.RecordChecksum(id.Partition, id.Key.BucketUtf8, id.Key.Name, kind, 0, 0, [], null);
+        _putRecord.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name).Bind(4, (long)kind)
+            .Bind(5, invalidSum).Bind(6, 0L).Bind(7, 0L).Bind(8, ReadOnlySpan<byte>.Empty).Bind(9, (long?)null).Run();
+    }
+
+    /// <summary>Returns the size of a row in the database, or null if there is no such row.</summary>
+    public RowSize? SizeOf(RecordRow id) => ReadPrevious(id)?.Size;
+
     /// <summary>Rewrites a record in the current format and adds missing index rows, in the open transaction.</summary>
     public void Rewrite(PartitionId partition, Key key)
     {
@@ -172,10 +191,11 @@ internal sealed class WriterConnection : Connection
 
         var terms = IndexRows.TermsOf(RecordCodec.ToBytes(stored.Record));
         if (kind == RowKind.Indexed || large is not null) _index.Change(partition, key, [], terms);
-        if (kind == RowKind.Indexed) return;
+        // A logged record is about to replace the row, and the cache must not receive the older one.
+        if (kind == RowKind.Indexed || _memtable.Find(new RecordRow(partition, key)) is not null) return;
         if (large is null)
         {
-            PutRecord(new StoreChange.PutRecord(partition, key, stored));
+            PutRecord(new RecordRow(partition, key), stored);
         }
         else if (terms.Count > 0)
         {
@@ -211,10 +231,7 @@ internal sealed class WriterConnection : Connection
             _bodies.Remove(id);
         }
 
-        _recordDelta--;
-        if (row.IsDeleted) _tombstoneDelta--;
-        _sizeDeltas[row.Partition] =
-            _sizeDeltas.GetValueOrDefault(row.Partition) + new PartitionSize(-1, -bytes);
+        _counts.Add(row.Partition, -1, row.IsDeleted, bytes);
         // The cache may still hold the record under its original key, which would hide the loss from anti-entropy.
         _cache.Clear();
         return true;
@@ -222,19 +239,37 @@ internal sealed class WriterConnection : Connection
 
     private static byte[] VersionMetadataOf(Record record) => RecordCodec.ToBytes(RecordCodec.OutlineOf(record));
 
-    private void PutRecord(StoreChange.PutRecord put)
+    private void PutRecord(RecordRow id, StoredRecord stored)
     {
-        ReleaseRow(put.Partition, put.Key, out var before);
-        var (stored, body) = (put.Stored, RecordCodec.ToBytes(put.Stored.Record, _scratch));
-        var terms = IndexRows.TermsOf(body);
-        _index.Change(put.Partition, put.Key, before, terms);
-        var row = PackedRow.Of(stored, stored.Record.IsDeleted ? RowKind.Deleted : terms.Count > 0 ? RowKind.Indexed : RowKind.Plain);
-        var (inline, large) = Store(stored.Record, body);
-        Store(put.Partition, put.Key, stored, row.Kind, inline, large);
-        _changed.Add((new RecordRow(put.Partition, put.Key), body.Length <= _cache.MaxBodyBytes ? row : null));
-        _recordDelta++;
-        if (row.Kind == RowKind.Deleted) _tombstoneDelta++;
-        CountInPartition(put.Partition, put.Key, 1, body.Length);
+        var previous = FindPrevious(id);
+        var row = Replace(id, previous, stored);
+        _changed.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
+        _counts.Replace(id, previous?.Size, row.Size);
+    }
+
+    private void RemoveRecord(RecordRow id)
+    {
+        if (FindPrevious(id) is not { } previous) return;
+        Release(id, previous, []);
+        _removeRecord.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name).Run();
+        _changed.Add((id, null));
+        _counts.Replace(id, previous.Size, null);
+    }
+
+    private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored)
+    {
+        var row = PackedRow.Of(stored, out var terms, _scratch);
+        Release(id, previous, terms);
+        var (inline, large) = Store(stored.Record, row.Body);
+        Store(id.Partition, id.Key, stored, row.Kind, inline, large);
+        return row;
+    }
+
+    // Removes the large body of a row that is about to be replaced or deleted, and gives the row its new index terms.
+    private void Release(RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms)
+    {
+        if (previous?.Large is { } large) _bodies.Remove(large);
+        _index.Change(id.Partition, id.Key, previous?.Terms ?? [], terms);
     }
 
     private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
@@ -280,48 +315,21 @@ internal sealed class WriterConnection : Connection
         if (large is { } id) _bodies.Remove(id);
     }
 
-    // Prepares to replace or delete a row: subtracts it from the counts and removes its large body. Returns false if
-    // there is no row. A row changes at most once per transaction.
-    private bool ReleaseRow(PartitionId partition, Key key, out IReadOnlyList<IndexedTerm> terms)
+    // The cache matches the database here, because a row changes at most once per transaction, and a logged record is
+    // flushed first. It does not hold the id of a large body.
+    private PreviousRow? FindPrevious(RecordRow id) => _cache.Peek(id) is { BodyBytes: <= LargeBodies.MaxInlineBytes } cached
+        ? new PreviousRow(cached.Size, null, cached.Indexed is { } indexed ? IndexRows.TermsOf(indexed) : [])
+        : ReadPrevious(id);
+
+    private PreviousRow? ReadPrevious(RecordRow id)
     {
-        terms = [];
-        // The cache does not hold the id of a large body.
-        if (_cache.Peek(new RecordRow(partition, key)) is { BodyBytes: <= LargeBodies.MaxInlineBytes } cached)
-        {
-            if (cached.Indexed is { } indexed) terms = IndexRows.TermsOf(indexed);
-            SubtractFromCounts(partition, key, cached.Kind == RowKind.Deleted, cached.BodyBytes);
-            return true;
-        }
-
-        _selectPrevious.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name);
-        bool isDeleted;
-        long bytes;
-        long? large;
-        using (_selectPrevious.ResetOnExit())
-        {
-            if (!_selectPrevious.Step()) return false;
-            (isDeleted, bytes, large) = (_selectPrevious.Number(0) == (long)RowKind.Deleted, _selectPrevious.Number(1), _selectPrevious.NumberOrNull(2));
-            if (_selectPrevious.Bytes(3) is { IsEmpty: false } indexed) terms = IndexRows.TermsOf(indexed);
-        }
-
-        if (large is { } id)
-        {
-            bytes = _bodies.LengthOf(id);
-            _bodies.Remove(id);
-        }
-
-        SubtractFromCounts(partition, key, isDeleted, bytes);
-        return true;
+        var row = _selectPrevious.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name);
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var large = row.NumberOrNull(2);
+        var size = new RowSize(row.Number(0) == (long)RowKind.Deleted, large is { } body ? _bodies.LengthOf(body) : row.Number(1));
+        return new PreviousRow(size, large, row.Bytes(3) is { IsEmpty: false } indexed ? IndexRows.TermsOf(indexed) : []);
     }
 
-    private void SubtractFromCounts(PartitionId partition, Key key, bool isDeleted, long bodyBytes)
-    {
-        _recordDelta--;
-        if (isDeleted) _tombstoneDelta--;
-        CountInPartition(partition, key, -1, bodyBytes);
-    }
-
-    private void CountInPartition(PartitionId partition, Key key, int sign, long bodyBytes) =>
-        _sizeDeltas[partition] = _sizeDeltas.GetValueOrDefault(partition)
-            + new PartitionSize(sign, sign * (key.BucketUtf8.Length + key.Name.Length + bodyBytes));
+    private readonly record struct PreviousRow(RowSize Size, long? Large, IReadOnlyList<IndexedTerm> Terms);
 }

@@ -1,0 +1,32 @@
+using System.Collections.Concurrent;
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>The stores that this process has open, for backups, which know a store only by its directory.</summary>
+internal static class OpenStores
+{
+    private static readonly ConcurrentDictionary<string, Writer> Writers = new(StringComparer.Ordinal);
+
+    public static void Add(string database, Writer writer) => Writers[Path.GetFullPath(database)] = writer;
+
+    public static void Remove(string database) => Writers.TryRemove(Path.GetFullPath(database), out _);
+
+    /// <summary>Begins a read transaction on a database at a time when it holds every durable write.</summary>
+    /// <exception cref="SqliteFailure">The database cannot be read.</exception>
+    /// <exception cref="StoreFailedException">The redo log cannot be flushed.</exception>
+    public static void BeginSnapshot(Connection connection, string database)
+    {
+        if (Writers.TryGetValue(Path.GetFullPath(database), out var writer)) writer.WithEmptyRedoLog(Begin);
+        else Begin();
+
+        void Begin()
+        {
+            connection.Execute("BEGIN");
+            // The snapshot starts with the transaction's first read.
+            if (connection.Number("PRAGMA user_version") != Schema.VersionWithRedoLog) return;
+            throw new StoreFailedException(
+                $"{database} lacks the writes in its redo log. Start the node, and take the backup while it runs.");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using Dynamo.Platform;
+using Microsoft.Win32.SafeHandles;
+using SQLitePCL;
+
+namespace Dynamo.Storage;
+
+/// <summary>One of the two files of the redo log. It holds one segment at a time, and is then overwritten.</summary>
+/// <remarks>
+/// A sync that changes the file's length must also write file system metadata, which costs more than the data. So the
+/// file grows in steps that are filled with zeros, and it is reused instead of being deleted.
+/// I/O errors are thrown as <see cref="SqliteFailure"/>, so that they are reported like those of the database.
+/// </remarks>
+internal sealed class RedoFile : IDisposable
+{
+    /// <summary>The number of files: one receives writes while the other is flushed.</summary>
+    public const int Count = 2;
+
+    private const int MinGrowth = 64 << 10, MaxGrowth = 1 << 20;
+
+    // ENOSPC, and ERROR_DISK_FULL on Windows.
+    private const int NoSpace = 28, WindowsDiskFull = unchecked((int)0x80070070);
+
+    private static readonly ReadOnlyMemory<byte> Zeros = new byte[MinGrowth];
+
+    private readonly FileStream _stream;
+    private readonly SafeFileHandle _handle;
+
+    /// <summary>Opens a file, durably creating it if it is missing.</summary>
+    public RedoFile(string database, int slot)
+    {
+        (Path, Slot) = (PathOf(database, slot), slot);
+        try
+        {
+            _stream = PrivateFiles.Open(Path, FileMode.OpenOrCreate, share: FileShare.ReadWrite | FileShare.Delete);
+            (_handle, Length) = (_stream.SafeFileHandle, _stream.Length);
+            DiskSync.Directory(System.IO.Path.GetDirectoryName(System.IO.Path.GetFullPath(Path))!);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            _stream?.Dispose();
+            throw FailureOf(fault);
+        }
+    }
+
+    public string Path { get; }
+
+    /// <summary>The file's number, from 0.</summary>
+    public int Slot { get; }
+
+    public long Length { get; private set; }
+
+    public static string PathOf(string database, int slot) => $"{database}-redo{slot}";
+
+    /// <summary>Returns the paths of the files that a database can have.</summary>
+    public static IEnumerable<string> PathsOf(string database) =>
+        Enumerable.Range(0, Count).Select(slot => PathOf(database, slot));
+
+    /// <summary>Writes bytes, which are not durable until <see cref="Sync"/>.</summary>
+    public void Write(ReadOnlySpan<byte> bytes, long offset)
+    {
+        try
+        {
+            RandomAccess.Write(_handle, bytes, offset);
+            var end = offset + bytes.Length;
+            if (end <= Length) return;
+            var steps = (int)(Math.Clamp(end / 4, MinGrowth, MaxGrowth) / MinGrowth);
+            RandomAccess.Write(_handle, [.. Enumerable.Repeat(Zeros, steps)], end);
+            Length = end + ((long)steps * MinGrowth);
+        }
+        catch (Exception fault) when (IsIoFault(fault))
+        {
+            throw FailureOf(fault);
+        }
+    }
+
+    public void Sync()
+    {
+        try
+        {
+            DiskSync.Data(_handle);
+        }
+        catch (Exception fault) when (IsIoFault(fault))
+        {
+            throw FailureOf(fault);
+        }
+    }
+
+    /// <summary>Fills a buffer, unless the file ends first. Returns the number of bytes read. Thread-safe.</summary>
+    public int Read(Span<byte> buffer, long offset)
+    {
+        try
+        {
+            var total = 0;
+            while (total < buffer.Length && RandomAccess.Read(_handle, buffer[total..], offset + total) is > 0 and var read)
+                total += read;
+            return total;
+        }
+        catch (Exception fault) when (IsIoFault(fault))
+        {
+            throw FailureOf(fault);
+        }
+    }
+
+    public void Dispose() => _stream.Dispose();
+
+    // .NET reports a file size limit (EFBIG) as an argument out of range.
+    private static bool IsIoFault(Exception fault) =>
+        fault is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException;
+
+    private static SqliteFailure FailureOf(Exception fault) => new(
+        fault is UnauthorizedAccessException ? raw.SQLITE_PERM
+            : fault.HResult is NoSpace or WindowsDiskFull ? raw.SQLITE_FULL
+            : raw.SQLITE_IOERR,
+        fault.Message);
+}

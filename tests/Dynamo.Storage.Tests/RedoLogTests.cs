@@ -1,0 +1,240 @@
+using Dynamo.Core;
+using static Dynamo.Storage.Tests.Engines;
+using static Dynamo.Storage.Tests.Samples;
+
+namespace Dynamo.Storage.Tests;
+
+/// <summary>The redo log: what reaches the database and when, and what happens if either of them fails.</summary>
+public sealed class RedoLogTests : IDisposable
+{
+    private readonly TempFolder _folder = new();
+
+    private SqliteOptions Options => _folder.Options with { RowCacheBytes = 0, FlushAfterIdle = TimeSpan.FromDays(1) };
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Small_records_reach_the_database_at_shutdown_which_leaves_the_released_format()
+    {
+        using (var engine = SqliteEngine.Open(Options))
+        {
+            for (var i = 0; i < 30; i++) engine.Store(Put(KeyOf(i % 10), Stored((ulong)i + 1, $"{i}")));
+            Assert.Equal((4, 0), FormatAndRows());
+            Assert.Equal(new StoreCounts(10, 0, 1), engine.Counts());
+            Assert.Equal("23", TextOf(engine.Read(P0, KeyOf(3))));
+        }
+
+        Assert.Equal([_folder.Database], Directory.GetFiles(_folder.Path, "store.db*"));
+        Assert.Equal((3, 10), FormatAndRows());
+    }
+
+    [Fact]
+    public void An_idle_store_flushes_its_log()
+    {
+        using var engine = SqliteEngine.Open(Options with { FlushAfterIdle = TimeSpan.FromMilliseconds(1) });
+        engine.Store([.. Enumerable.Range(0, 300).Select(i => Put(KeyOf(i), Stored(1)))]);
+        Assert.True(SpinWait.SpinUntil(() => FormatAndRows() == (3, 300), WaitTimeout));
+        Assert.Equal(300, engine.Counts().Records);
+    }
+
+    [Fact]
+    public void The_log_stays_within_its_size()
+    {
+        using var engine = SqliteEngine.Open(Options with { RedoLogBytes = 1 << 20 });
+        for (var batch = 0; batch < 100; batch++)
+            engine.Store([.. Enumerable.Range(batch * 50, 50).Select(i => Put(KeyOf(i), StoredBytes(1, new byte[1000])))]);
+        // A segment ends with the commit that fills it, and a file grows ahead of its frames.
+        Assert.InRange(RedoFile.PathsOf(_folder.Database).Sum(path => new FileInfo(path).Length), 1, 3 << 19);
+        Assert.Equal(5000, engine.ScanKeys(P0, null, null, 9999).Count);
+    }
+
+    [Fact]
+    public void A_replay_does_not_undo_later_writes_to_the_database()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        for (var round = 1UL; round <= 2; round++)
+            engine.Store([.. Enumerable.Range(0, 3).Select(i => Put(KeyOf(i), Stored(round, "logged")))]);
+        engine.Store(Remove(KeyOf(0)), Put(KeyOf(1), Stored(3, "direct")), Remove(KeyOf(2)));
+        engine.Store(Put(KeyOf(2), Stored(4, "logged again")));
+
+        using var crashed = _folder.AfterCrashOf(engine);
+        using var after = SqliteEngine.Open(crashed.Options);
+        Assert.Equal([null, "direct", "logged again"], Enumerable.Range(0, 3).Select(i => TextOf(after.Read(P0, KeyOf(i)))));
+        Assert.Equal(new StoreCounts(2, 0, 1), after.Counts());
+    }
+
+    [Fact]
+    public void A_write_that_the_log_cannot_sync_goes_to_the_database_and_its_frame_is_never_replayed()
+    {
+        var isFailing = false;
+        using var engine = SqliteEngine.Open(Options with
+        {
+            RetryInterval = TimeSpan.FromDays(1),
+            BeforeRedoSync = () => FailIf(Volatile.Read(ref isFailing)),
+            BeforeFlush = _ => FailIf(true),
+        });
+        engine.Store(Put(KeyOf(0), Stored(1, "logged")));
+        Volatile.Write(ref isFailing, true);
+        engine.Store(Put(KeyOf(1), Stored(1, "not synced")));
+        engine.Store(Put(KeyOf(1), Stored(2, "latest")));
+
+        using var crashed = _folder.AfterCrashOf(engine);
+        using var after = SqliteEngine.Open(crashed.Options);
+        Assert.Equal(["logged", "latest"], Enumerable.Range(0, 2).Select(i => TextOf(after.Read(P0, KeyOf(i)))));
+    }
+
+    [Fact]
+    public void A_failed_flush_is_reported_and_retried_without_a_further_write()
+    {
+        var isFull = true;
+        using var engine = SqliteEngine.Open(Options with
+        {
+            FlushAfterIdle = TimeSpan.Zero,
+            RetryInterval = TimeSpan.FromMilliseconds(1),
+            BeforeFlush = _ => FailIf(Volatile.Read(ref isFull)),
+        });
+        engine.Store(Put(KeyOf(0), Stored(1, "kept")));
+        Assert.True(SpinWait.SpinUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout));
+        Assert.Equal("kept", TextOf(engine.Read(P0, KeyOf(0))));
+        Volatile.Write(ref isFull, false);
+        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
+        Assert.Equal((3, 1), FormatAndRows());
+    }
+
+    [Fact]
+    public void A_log_that_cannot_be_flushed_at_shutdown_is_kept_for_the_next_start()
+    {
+        using (var engine = SqliteEngine.Open(Options with { BeforeFlush = TransactionGate.FullDisk }))
+            engine.Store(Put(KeyOf(0), Stored(1, "kept")));
+        CompactedStore.Write(_folder.Path);
+        // The log is read even if it has been disabled meanwhile.
+        using var again = SqliteEngine.Open(Options with { RedoLogBytes = 0 });
+        Assert.Equal("kept", TextOf(again.Read(P0, KeyOf(0))));
+    }
+
+    [Fact]
+    public void A_store_whose_log_is_missing_does_not_open_and_is_not_backed_up()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(0), Stored(1)));
+        using var crashed = _folder.AfterCrashOf(engine);
+        File.Delete(RedoFile.PathOf(crashed.Database, 0));
+        Assert.StartsWith(
+            $"{crashed.Database}-redo0 is missing, and holds writes that {crashed.Database} lacks.",
+            Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(crashed.Options)).Message);
+        Assert.StartsWith(
+            $"{crashed.Database} lacks the writes in its redo log.",
+            Assert.Throws<StoreFailedException>(() => CopyDatabase(crashed, _folder.Database + ".copy")).Message);
+    }
+
+    [Fact]
+    public void A_corrupt_frame_that_is_not_the_last_keeps_the_store_from_opening()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(0), Stored(1, "acknowledged")));
+        engine.Store(Put(KeyOf(1), Stored(1, "later")));
+        using var crashed = _folder.AfterCrashOf(engine);
+        CorruptLog(crashed, "acknowledged"u8);
+        Assert.StartsWith(
+            $"{crashed.Database} is damaged: its redo log store.db-redo0 is corrupt at byte 0",
+            Assert.Throws<StorageOpenException>(() => SqliteEngine.Open(crashed.Options)).Message);
+    }
+
+    [Fact]
+    public void A_corrupt_record_in_the_log_stays_corrupt_instead_of_revealing_the_older_value()
+    {
+        using (var first = SqliteEngine.Open(Options)) first.Store(Put(KeyOf(0), Stored(1, "older")));
+        using (var engine = SqliteEngine.Open(Options))
+        {
+            engine.Store(Put(KeyOf(0), Stored(2, "newer")), Put(KeyOf(1), Stored(1)));
+            CorruptLog(_folder, "newer"u8);
+            AssertCorrupt(engine);
+        }
+
+        using var again = SqliteEngine.Open(Options);
+        AssertCorrupt(again);
+        again.Store(Put(KeyOf(0), Stored(2, "repaired")));
+        Assert.Equal("repaired", TextOf(again.Read(P0, KeyOf(0))));
+        Assert.Equal(2, again.Counts().Records);
+
+        static void AssertCorrupt(SqliteEngine engine)
+        {
+            Assert.Equal(StoreReadStatus.Corrupt, engine.Read(P0, KeyOf(0)).Status);
+            Assert.Equal([KeyOf(1)], engine.Scan(P0, null, 1).Select(row => row.Key));
+            Assert.Equal([KeyOf(0), KeyOf(1)], engine.ScanKeys(P0, null, null, 9).Select(row => row.Key));
+        }
+    }
+
+    [Fact]
+    public void The_log_of_another_database_is_ignored()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(0), Stored(1)));
+        using var crashed = _folder.AfterCrashOf(engine);
+        File.Delete(crashed.Database);
+        File.Delete(crashed.Database + "-wal");
+        using var replaced = SqliteEngine.Open(crashed.Options);
+        Assert.Equal(default, replaced.Counts());
+    }
+
+    [Fact]
+    public void A_backup_holds_the_logged_records_and_logging_resumes_after_it()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store([.. Enumerable.Range(0, 1500).Select(i => Put(KeyOf(i), Stored(1)))]);
+        using var backup = new TempFolder();
+        CopyDatabase(_folder, backup.Database);
+        engine.Store(Put(KeyOf(9999), Stored(1)));
+        Assert.Equal((4, 1500), FormatAndRows());
+        using var copy = SqliteEngine.Open(backup.Options);
+        Assert.Equal(1500, copy.Scan(P0, null, 9999).Count);
+    }
+
+    [Fact]
+    public async Task Scans_and_index_queries_see_every_key_once_while_it_moves_between_the_log_and_the_database()
+    {
+        const int keys = 400;
+        using var engine = SqliteEngine.Open(Options with { RedoLogBytes = 500 << 10, FlushAfterIdle = TimeSpan.Zero });
+        engine.Store([.. Enumerable.Range(0, keys).Select(i => Put(KeyOf(i), Numbered(i)))]);
+        var writing = Task.Run(() =>
+        {
+            var random = new Prng(1);
+            for (var batch = 0; batch < 300; batch++)
+                engine.Store([.. Enumerable.Range(0, 20).Select(_ => random.Below(keys)).Select(i => Put(KeyOf(i), Numbered(i)))]);
+        });
+        var expected = Enumerable.Range(0, keys).Select(i => KeyOf(i)).ToList();
+        do
+        {
+            Assert.Equal(expected, engine.Scan(P0, null, 2 * keys).Select(row => row.Key));
+            var matches = engine.ScanIndex(RangeOf("number_int", "0", "9999"), 2 * keys);
+            Assert.Equal(expected, matches.Select(row => Key.Of("b", System.Text.Encoding.UTF8.GetString(row.Place.Name.Span))));
+        }
+        while (!writing.IsCompleted);
+
+        await writing;
+    }
+
+    private static void FailIf(bool condition)
+    {
+        if (condition) throw new SqliteFailure(SQLitePCL.raw.SQLITE_FULL, "planted");
+    }
+
+    private static void CopyDatabase(TempFolder folder, string target) =>
+        DatabaseCopy.Run(folder.Database, target, long.MaxValue, static (_, _) => { }, CancellationToken.None);
+
+    private static void CorruptLog(TempFolder folder, ReadOnlySpan<byte> text)
+    {
+        using var file = new FileStream(
+            RedoFile.PathOf(folder.Database, 0), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        var bytes = new byte[file.Length];
+        file.ReadExactly(bytes);
+        file.Position = bytes.AsSpan().IndexOf(text);
+        file.WriteByte((byte)'?');
+    }
+
+    private (long Format, long Rows) FormatAndRows()
+    {
+        using var database = new Connection(_folder.Database, Options, readOnly: true);
+        return (database.Number("PRAGMA user_version"), database.Number("SELECT COUNT(*) FROM record"));
+    }
+}
