@@ -45,7 +45,7 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
                 if (!await Record(step, now, operation(step, worker))) return;
             }
         })));
-        _elapsed = _times.Elapsed;
+        if (started > count) _elapsed = _times.Elapsed;
     });
 
     /// <summary>Starts puts at the plan's rate, regardless of how many are in flight.</summary>

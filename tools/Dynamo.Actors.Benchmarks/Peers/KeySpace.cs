@@ -11,7 +11,7 @@ internal sealed class KeySpace(int valueBytes)
     /// <summary>Returns a random key among the first <paramref name="count"/>.</summary>
     public string Choose(long count) => NameOf(Random.Shared.NextInt64(count));
 
-    // Multiplying by an odd number and folding the high half into the low one are both bijective, so keys never collide.
+    // Multiplication by an odd number and the XOR shift are both bijective, so keys never collide.
     private string NameOf(long index)
     {
         var hash = unchecked((ulong)index * 0x9E3779B97F4A7C15);

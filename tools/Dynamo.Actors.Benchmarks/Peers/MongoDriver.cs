@@ -17,7 +17,8 @@ internal sealed class MongoDriver : IStoreDriver
     private MongoDriver(string[] hosts, string replicaSet, MongoClient[] members)
     {
         // The default pool of up to 100 connections has one for each request in flight.
-        _client = new MongoClient($"mongodb://{string.Join(',', hosts)}/?replicaSet={replicaSet}&w=majority&journal=true");
+        _client = new MongoClient(
+            $"mongodb://{string.Join(',', hosts)}/?replicaSet={replicaSet}&w=majority&journal=true");
         _members = members;
         _values = _client.GetDatabase("bench").GetCollection<BsonDocument>("values");
     }
@@ -27,11 +28,8 @@ internal sealed class MongoDriver : IStoreDriver
     {
         MongoClient[] members = [.. hosts.Select(static h => new MongoClient($"mongodb://{h}/?directConnection=true"))];
         foreach (var member in members) await Command(member, "ping", 1);
-        var config = new BsonDocument
-        {
-            [Id] = replicaSet,
-            ["members"] = new BsonArray(hosts.Select(static (host, i) => new BsonDocument { [Id] = i, ["host"] = host })),
-        };
+        var entries = hosts.Select(static (host, i) => new BsonDocument { [Id] = i, ["host"] = host });
+        var config = new BsonDocument { [Id] = replicaSet, ["members"] = new BsonArray(entries) };
         await Command(members[0], "replSetInitiate", config);
         // Without this, the first election would start only after the election timeout of 10 s.
         await Retry.Run(() => Command(members[0], "replSetStepUp", 1));

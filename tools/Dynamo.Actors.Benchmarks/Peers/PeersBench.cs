@@ -35,7 +35,8 @@ internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
         if (arguments.Has("--valkey")) return new ValkeyDriver(arguments.Text("--valkey"));
         if (arguments.Has("--mongodb"))
             return await MongoDriver.Initiate(arguments.List("--mongodb"), arguments.Text("--replica-set"));
-        var tls = arguments.Has("--authority") ? new DynamoClientTls { Authority = arguments.Text("--authority") } : null;
+        var authority = arguments.Text("--authority", "");
+        var tls = authority.Length > 0 ? new DynamoClientTls { Authority = authority } : null;
         return new DynamoDriver(arguments.List("--contacts"), arguments.Text("--bucket"), tls);
     }
 

@@ -1,3 +1,4 @@
+using Dynamo.Actors.Benchmarks.Load;
 using StackExchange.Redis;
 
 namespace Dynamo.Actors.Benchmarks.Peers;
@@ -11,12 +12,13 @@ internal sealed class ValkeyDriver(string primary) : IStoreDriver
 {
     private const int TimeoutMilliseconds = 10_000, Replicas = 2;
     private readonly List<ConnectionMultiplexer> _connections = [];
+    private int _workers;
 
     public async Task Prepare(Arguments options)
     {
         var isFirst = _connections.Count == 0;
-        while (_connections.Count < Load.LoadPlan.Read(options).InFlight)
-            await Retry.Run(async () => _connections.Add(await Connect()));
+        _workers = LoadPlan.Read(options).InFlight;
+        while (_connections.Count < _workers) await Retry.Run(async () => _connections.Add(await Connect()));
         if (isFirst) await Retry.Run(() => Put(0, "ready", [1], Replicas));
     }
 
@@ -45,9 +47,12 @@ internal sealed class ValkeyDriver(string primary) : IStoreDriver
     {
         var batch = _connections[worker].GetDatabase().CreateBatch();
         var set = batch.StringSetAsync(key, value);
+        // A replica reports its synced offset once a second, or when asked, but WAITAOF asks before the replica has
+        // synced. Concurrent writers ask again soon; a single writer must first wait until the replica has the write.
+        var received = _workers == 1 ? batch.ExecuteAsync("WAIT", replicas, TimeoutMilliseconds) : Task.CompletedTask;
         var wait = batch.ExecuteAsync("WAITAOF", 1, replicas, TimeoutMilliseconds);
         batch.Execute();
-        await Task.WhenAll(set, wait);
+        await Task.WhenAll(set, received, wait);
         // WAITAOF also returns normally when it times out.
         var synced = await wait;
         if ((int)synced[0] < 1 || (int)synced[1] < replicas)

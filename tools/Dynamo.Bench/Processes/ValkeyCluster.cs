@@ -2,7 +2,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>A Valkey primary and its replicas on 127.0.0.1, which all sync every write to their append-only file.</summary>
+/// <summary>A Valkey primary and its replicas on 127.0.0.1, which sync every write to an append-only file.</summary>
 internal sealed class ValkeyCluster : ServerGroup
 {
     public const string Program = "valkey-server";

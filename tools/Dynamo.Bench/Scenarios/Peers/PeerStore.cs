@@ -66,7 +66,7 @@ internal sealed class PeerStore : IAsyncDisposable
         }
     }
 
-    /// <summary>Inserts new keys without measuring. <paramref name="options"/> sets their size and concurrency.</summary>
+    /// <summary>Inserts new keys without measuring. The options set the value size and the concurrency.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
     public Task Fill(long keys, string options, CancellationToken cancel) =>
         Unmeasured($"{options} --mix put --insert true --retry true --count {keys}", MaxSeconds, cancel);

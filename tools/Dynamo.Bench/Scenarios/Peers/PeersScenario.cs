@@ -49,7 +49,8 @@ internal static class PeersScenario
         {
             foreach (var (name, build) in Subjects(env))
             {
-                var store = await PeerStore.Start(env with { Programs = env.Programs with { Node = build } }, name, cancel);
+                var own = env with { Programs = env.Programs with { Node = build } };
+                var store = await PeerStore.Start(own, name, cancel);
                 stores.Add(store);
                 var began = Stopwatch.GetTimestamp();
                 await store.Fill(keys, SmallValues, cancel);
@@ -97,7 +98,8 @@ internal static class PeersScenario
         {
             var (began, before) = (Stopwatch.GetTimestamp(), CpuOfOthers(store));
             var sample = await store.Measure(SampleName(row, store.Name), WithoutSpillover(store, options), cancel);
-            yield return sample.With((OtherStoresCores, (CpuOfOthers(store) - before) / Stopwatch.GetElapsedTime(began)));
+            var cores = (CpuOfOthers(store) - before) / Stopwatch.GetElapsedTime(began);
+            yield return sample.With((OtherStoresCores, cores));
             if (stores.Count > 1) await store.WhenIdle(cancel);
         }
 
@@ -130,8 +132,8 @@ internal static class PeersScenario
             var meter = new WriteMeter(device, store);
             foreach (var (row, options) in Rotation.Of(rows, env.Turns))
             {
-                var puts = $"{SmallValues} --keys {keys} --mix put {options}";
-                yield return await meter.Measure(() => store.Measure(SampleName(row, store.Name), puts, cancel), cancel);
+                var (name, puts) = (SampleName(row, store.Name), $"{SmallValues} --keys {keys} --mix put {options}");
+                yield return await meter.Measure(() => store.Measure(name, puts, cancel), cancel);
             }
 
             await Stop(stores, store);

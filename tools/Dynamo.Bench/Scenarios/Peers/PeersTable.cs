@@ -57,15 +57,20 @@ internal static class PeersTable
         {
             var cells = stores.Select(store => Format(Median(store, line), line.Format));
             yield return Row(line.Title, cells, $"{line.Target}: {Verdict(IsMet(line))}");
+            var part = line with { Figure = WriteMeter.DeferredKilobytesPerPut };
+            var deferred = stores.ConvertAll(store => Format(Median(store, part), part.Format));
+            if (line.Figure == WriteMeter.KilobytesPerPut && deferred.Exists(static cell => cell.Length > 0))
+                yield return Row("  of which after the load", deferred, "").TrimEnd();
         }
 
         var tls = report.Comparisons.Where(static c => c.Of == SampleName(Mixed, Tls)).ToList();
-        var ratios = stores.Select(store => Format(tls.Find(c => c.To == SampleName(Mixed, store))?.Ratio.Median, "0.00"));
-        var verdicts = builds.Select(
-            build => $"0.85 of {build}: {Verdict(tls.Find(c => c.To == SampleName(Mixed, build))?.IsMet)}");
+        var ratios = stores.Select(store => Format(TlsRelativeTo(store)?.Ratio.Median, "0.00"));
+        var verdicts = builds.Select(build => $"0.85 of {build}: {Verdict(TlsRelativeTo(build)?.IsMet)}");
         var target = string.Join("; ", verdicts.DefaultIfEmpty($"0.85 of a --beside build: {Verdict(null)}"));
         yield return Row("Mixed ops/s of tls, relative to this column", ratios, target);
         foreach (var (name, path) in builds.Zip(otherBuilds)) yield return $"{name}: {path}";
+
+        ComparisonReport? TlsRelativeTo(string store) => tls.Find(c => c.To == SampleName(Mixed, store));
 
         double? Median(string store, Line line) =>
             report.Summary.TryGetValue(SampleName(line.Row, store), out var figures)

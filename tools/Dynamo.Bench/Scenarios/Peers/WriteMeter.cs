@@ -13,6 +13,9 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
     /// <summary>The name of the metric: KB (1,024 bytes) written per put and replica.</summary>
     public const string KilobytesPerPut = "kb_per_put_and_replica";
 
+    /// <summary>The name of the metric for the part of <see cref="KilobytesPerPut"/> that follows the load.</summary>
+    public const string DeferredKilobytesPerPut = "deferred_kb_per_put_and_replica";
+
     /// <summary>The time without writes after which a Dynamo.Akka node has begun to checkpoint its log.</summary>
     public static readonly TimeSpan IdleCheckpointDelay = TimeSpan.FromSeconds(11);
 
@@ -28,7 +31,7 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
 
     /// <summary>Returns a message if bytes cannot be counted.</summary>
     public static IEnumerable<string> SkippedParts(BenchEnvironment env) => DeviceOf(env) is null
-        ? [$"bytes written, because counting them requires Linux and --data on a block device; {env.Data} is not."]
+        ? [$"bytes written, because counting them requires Linux and a --data directory on a block device."]
         : [];
 
     /// <summary>Lets stores write everything that they have deferred, before the first measurement.</summary>
@@ -46,6 +49,7 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         var before = await CountWhenQuiet(cancel);
         var sample = await load();
         var ended = Stopwatch.GetTimestamp();
+        var afterLoad = device.SyncAndCount();
         await store.Checkpoint(cancel);
         var after = await CountWhenQuiet(cancel);
         if (_checkpointsWhenIdle is not false)
@@ -59,7 +63,10 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         }
 
         var puts = sample.Figures["puts"];
-        return puts == 0 ? sample : sample.With((KilobytesPerPut, (after - before) / 1024.0 / puts / PeerStore.Replicas));
+        return puts == 0 ? sample : sample.With(
+            (KilobytesPerPut, PerPut(after - before)), (DeferredKilobytesPerPut, PerPut(after - afterLoad)));
+
+        double PerPut(long bytes) => bytes / 1024.0 / puts / PeerStore.Replicas;
     }
 
     private async Task<long> CountWhenQuiet(CancellationToken cancel)
