@@ -37,6 +37,9 @@ public sealed class PeersTests
     }
 
     [Fact]
+    public void There_are_no_turns_if_every_store_was_skipped() => Assert.Empty(Rotation.Of<string>([], turns: 3));
+
+    [Fact]
     public void Bytes_written_are_the_seventh_field_of_a_block_device_in_512_byte_sectors() => Assert.Equal(
         179_348_792L * 512,
         BlockDevice.ParseBytesWritten("  518010    73225 37264410   127253  5208969   337936 179348792  2423487 0\n"));

@@ -10,7 +10,7 @@ internal static class Rotation
     public static IEnumerable<T> Of<T>(IReadOnlyList<T> subjects, int turns)
     {
         var count = subjects.Count;
-        for (var turn = 0; turn < turns; turn++)
+        for (var turn = 0; turn < turns && count > 0; turn++)
         {
             var isReversed = turn / count % 2 == 1;
             for (var i = 0; i < count; i++) yield return subjects[(turn + (isReversed ? count - 1 - i : i)) % count];
