@@ -10,9 +10,15 @@ namespace Dynamo.Cli.Backup;
 /// <remarks>In each partition, only the backups that <see cref="BackupCoverage"/> allows are read.</remarks>
 internal sealed class BackupStores : INodeStore, IDisposable
 {
+    private const string Corrupt = "Its record is corrupt, and no backup has an intact copy.";
+
+    private const string MayBeDeleted = "Only older backups have it, so it may have been deleted since. "
+        + "Back up all nodes again, or copy it with --allow-stale.";
+
     private readonly List<ReaderPool> _stores;
     private readonly List<NodeId> _hintOwners;
     private readonly int _partitionCount;
+    private readonly bool _allowStale;
 
     // Listed keys that are stored in another partition than they hash to, which means that their names are corrupt.
     private readonly ConcurrentDictionary<Key, bool> _misplaced = [];
@@ -20,20 +26,15 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private BackupStores(
         List<ReaderPool> stores, List<BackupManifest> manifests, IEnumerable<string> members, bool allowStale)
     {
-        (_stores, Manifests) = (stores, manifests);
+        (_stores, Manifests, _allowStale) = (stores, manifests, allowStale);
         _hintOwners = [.. Each(OwnersOf).SelectMany(static owners => owners).Distinct().Order()];
         Partitions = [.. Each(static store => store.Partitions()).SelectMany(static all => all).Distinct().Order()];
-        var entries = Gossip.Recall((ReadOnlyMemory<byte>?)null);
-        foreach (var encoded in Each(static store => PropertyEntriesOf(store).ToList()).SelectMany(static cells => cells))
-            foreach (var (bucket, entry) in Gossip.Recall(encoded))
-                if (entry.CompareTo(entries.GetValueOrDefault(bucket)) > 0) entries = entries.SetItem(bucket, entry);
-        Properties = PropertyTable.Of(entries);
+        Properties = BackupMetadata.PropertiesOf(stores);
         Infos = Each(static store => StoreInfo.Of(store.Cell));
-        var rings = Each(RingOf);
+        var rings = Each(static store => BackupMetadata.RingVersionOf(store)?.Ring);
         _partitionCount = rings.Find(static ring => ring is not null)?.PartitionCount ?? CountPartitions();
         var backups = manifests.Select((manifest, i) => new NodeBackup(
-            new NodeId(manifest.Node), new Instant((manifest.TakenAt - DateTime.UnixEpoch).Ticks / 10), rings[i],
-            Infos[i].IsRefilling, stores[i].Read(MarksOf)));
+            new NodeId(manifest.Node), TimeOf(manifest), rings[i], Infos[i].IsRefilling, stores[i].Read(MarksOf)));
         Coverage = new BackupCoverage([.. backups], members.Select(static name => new NodeId(name)), allowStale);
     }
 
@@ -70,8 +71,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
                     $"The backups in {Path.GetDirectoryName(folders[0])} belong to several clusters. Separate them.");
             }
 
-            stores.AddRange(folders.Select(static folder => new ReaderPool(
-                Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder, IsBackup = true })));
+            stores.AddRange(folders.Select(BackupMetadata.Open));
             members ??= manifests.Select(static manifest => manifest.Node).Distinct();
             return new BackupStores(stores, manifests, members, allowStale);
         }
@@ -84,10 +84,11 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     /// <summary>Returns the merged record of a key, including hints and all rows of a data type.</summary>
     /// <param name="key">The key.</param>
-    /// <param name="isDamaged">Whether some part of the key is corrupt and no backup has an intact copy of it.</param>
-    public Record Find(Key key, out bool isDamaged)
+    /// <param name="error">The reason why the record must not be copied, or null.</param>
+    public Record Find(Key key, out string? error)
     {
         var (found, partition) = (Record.Empty, PartitionId.Of(key.Position, _partitionCount));
+        if (!key.IsData && IsConsistent(key.Bucket)) return FindConsistent(partition, key, out error);
         var corrupt = new List<byte[]>();
         foreach (var backup in Used(partition, key.Bucket))
         {
@@ -95,8 +96,9 @@ internal sealed class BackupStores : INodeStore, IDisposable
                 .Aggregate(ReadStored(store, partition, key, corrupt), static (all, one) => all.Merge(one))));
         }
 
-        isDamaged = (found.IsEmpty && _misplaced.ContainsKey(key))
+        var isDamaged = (found.IsEmpty && _misplaced.ContainsKey(key))
             || corrupt.Exists(path => key.IsData ? found.Rows?.Find(path) is null : found.IsEmpty);
+        error = isDamaged ? Corrupt : null;
         return found;
     }
 
@@ -157,8 +159,33 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     private int NValOf(string bucket) => Properties.PropertiesOf(bucket).NVal;
 
+    private bool IsConsistent(string bucket) => Properties.PropertiesOf(bucket).Consistent;
+
+    // Reap marks do not apply to consistent keys.
     private IEnumerable<ReaderPool> Used(PartitionId partition, string bucket) =>
-        _stores.Where((_, backup) => Coverage.IsUsed(backup, partition, NValOf(bucket)));
+        _stores.Where((_, backup) => IsConsistent(bucket) || Coverage.IsUsed(backup, partition, NValOf(bucket)));
+
+    private Record FindConsistent(PartitionId partition, Key key, out string? error)
+    {
+        var groupCell = ConsistentType.GroupCell(TypedBucket.TypeOf(key.Bucket), partition);
+        var votes = new List<BackedUpVote>();
+        foreach (var (backup, manifest) in _stores.Zip(Manifests))
+        {
+            var read = backup.Read(store => store.Record(partition, key, longerThan: null, longest: 0, out _));
+            if (read.Status == StoreReadStatus.Corrupt) continue;
+            var group = backup.Read(store => store.Cell(groupCell)) is { } cell ? GroupState.Decode(cell.Span) : null;
+            votes.Add(new BackedUpVote(TimeOf(manifest), group, ConsistentRow.Of(read.Stored)));
+        }
+
+        var found = ConsistentBackups.Choose(votes, out var mayBeDeleted);
+        error = found.IsEmpty && (votes.Count < _stores.Count || _misplaced.ContainsKey(key)) ? Corrupt
+            : mayBeDeleted && !_allowStale && !found.Siblings[0].IsTombstone ? MayBeDeleted
+            : null;
+        return found;
+    }
+
+    private static Instant TimeOf(BackupManifest manifest) =>
+        new((manifest.TakenAt - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
 
     private static Record ReadStored(ReaderConnection store, PartitionId partition, Key key, List<byte[]> corrupt)
     {
@@ -179,15 +206,6 @@ internal sealed class BackupStores : INodeStore, IDisposable
         return Record.Of(DataRows.Of([.. rows]));
     }
 
-    private static Ring? RingOf(ReaderConnection store)
-    {
-        if (store.Cell(Membership.Cell) is not { } cell) return null;
-        var reader = new WireReader(cell.Span);
-        if (MembershipHistory.Read(ref reader)?.Fold() is not { } history) return null;
-        var mark = store.Cell(BackupMark.Cell) is { } bytes ? BackupMark.Read(bytes.Span) : null;
-        return (history.Find(mark?.Ring ?? 0) ?? history.Current).Ring;
-    }
-
     private ImmutableArray<ReapMark> MarksOf(ReaderConnection store) =>
         [.. Enumerable.Range(0, _partitionCount).Select(p => ReapMark.Read(store.Cell(ReapMark.CellOf(new(p)))))];
 
@@ -204,11 +222,6 @@ internal sealed class BackupStores : INodeStore, IDisposable
         while (rows.Step()) owners.Add(new NodeId(rows.Text(0)));
         return owners;
     }
-
-    private static IEnumerable<ReadOnlyMemory<byte>> PropertyEntriesOf(ReaderConnection store) =>
-        Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}")
-            .Prepend(Gossip.PropertiesCell)
-            .Select(store.Cell).OfType<ReadOnlyMemory<byte>>();
 
     // Infers the partition count from a key in the last partition: the smallest count that maps the key there.
     private int CountPartitions()

@@ -12,6 +12,8 @@ internal static class RestoreCommand
         To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
         from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
         Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
+        Bucket types, properties and consistent keys come from the other members. If no other member can have them,
+        the command fails and explains how to recover them.
 
         Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
         after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
@@ -23,7 +25,7 @@ internal static class RestoreCommand
 
         Exit codes:
           0  the directory is ready; start the node
-          1  the backup is damaged, or the directory is not empty or belongs to another node
+          1  the backup is damaged, data would be lost, or the directory is not empty or belongs to another node
         """;
 
     public static Command Create(Session session)
@@ -31,7 +33,10 @@ internal static class RestoreCommand
         var from = new Option<DirectoryInfo>("--from") { Description = "The backup of one node.", Required = true, HelpName = "DIRECTORY" };
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
         var whole = new Option<bool>("--whole-cluster") { Description = "Use the backup as the node's store. Only for restoring every node." };
-        var force = new Option<bool>("--force") { Description = "With --whole-cluster, restore even if the cluster was linked to another one." };
+        var force = new Option<bool>("--force")
+        {
+            Description = "Restore even if data would be left out, or the whole cluster was linked to another one.",
+        };
         var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force };
         command.SetAction((parse, _) =>
         {
@@ -40,6 +45,8 @@ internal static class RestoreCommand
                 var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
                 if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
                     throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
+                if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder) is { } loss)
+                    throw new CommandFailure(ExitCode.Failure, loss);
                 var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
                 else session.Terminal.Text.WriteLine(

@@ -15,7 +15,7 @@ internal sealed class BackupSource : ICopySource
 
     private readonly string _folder;
     private readonly BackupStores _backups;
-    private readonly Dictionary<(int NVal, QuorumSize W), DynamoError?> _gaps = [];
+    private readonly Dictionary<(int NVal, QuorumSize W, bool Consistent), DynamoError?> _gaps = [];
 
     private BackupSource(string folder, BackupStores backups) => (_folder, _backups) = (folder, backups);
 
@@ -99,8 +99,9 @@ internal sealed class BackupSource : ICopySource
     public DynamoError? CheckCompleteness(string type, string? bucket)
     {
         var properties = PropertiesOf(type, bucket);
-        if (_gaps.TryGetValue((properties.NVal, properties.W), out var known)) return known;
-        return _gaps[(properties.NVal, properties.W)] = _backups.Coverage.GapOf(properties) is not { } gap ? null
+        var quorum = (properties.NVal, properties.W, properties.Consistent);
+        if (_gaps.TryGetValue(quorum, out var known)) return known;
+        return _gaps[quorum] = _backups.Coverage.GapOf(properties) is not { } gap ? null
             : DynamoError.Precondition(
             $"Keys may be missing in {gap.Missing + gap.Stale} of {_backups.Coverage.Partitions} partitions, "
             + $"which need a current, complete backup of {string.Join(", ", gap.Nodes)}."
@@ -118,8 +119,8 @@ internal sealed class BackupSource : ICopySource
 
     private ReadResponse Read(ReadRequest request)
     {
-        var found = _backups.Find(request.Key, out var isDamaged);
-        if (isDamaged) return ReadResponse.Failed("Its record is corrupt, and no backup has an intact copy.");
+        var found = _backups.Find(request.Key, out var error);
+        if (error is not null) return ReadResponse.Failed(error);
         var lastWriteWins = _backups.Properties.PropertiesOf(request.Key.Bucket).IsLastWriteWins;
         if (RecordComparison.Visible(found, lastWriteWins, CopyClock.Now).IsEmpty) return ReadResponse.Absent;
         var tag = DynamoSource.TagOf(found);

@@ -15,6 +15,9 @@ internal sealed class PropertyCopier(
     /// <summary>The prefix of the checkpoint entries that hold the properties last seen in the source.</summary>
     public const string NotePrefix = "properties of ";
 
+    private const string NotConsistent = "It is consistent in the source but not in the target, and an active type "
+        + "cannot be changed. Copy it into a cluster that has no such type, or select the other types with --type.";
+
     private readonly SourceLister _target = new(target.Reader);
 
     /// <summary>Creates or updates a bucket type. Returns false, with an error reported, if that fails.</summary>
@@ -25,6 +28,10 @@ internal sealed class PropertyCopier(
         {
             if (target.Types.GetValueOrDefault(type.Name) is { } existing && (existing.IsActive || !type.IsActive))
             {
+                var isConsistent = CopiedProperties.IsConsistent(type.Properties);
+                if (isConsistent && existing.IsActive && !target.IsConsistent(type.Name))
+                    throw new CommandFailure(ExitCode.Failure, NotConsistent);
+
                 // Other buckets follow the default type too, so it is copied only with all of them.
                 if (type.Name == TypedBucket.Default && options.Buckets.Count > 0) return true;
                 if (checkpoint.GetSetting(entryName) is var last && last != text) await Update(type, existing, last is not null, cancel);

@@ -64,7 +64,7 @@ internal sealed class BackupCoverage
     public CoverageGap? GapOf(BucketProperties bucket)
     {
         var n = Math.Min(bucket.NVal, _members.Length);
-        var w = Math.Max(1, bucket.W.Or(QuorumSize.Quorum).Resolve(n));
+        var w = Math.Max(1, (bucket.Consistent ? QuorumSize.Quorum : bucket.W.Or(QuorumSize.Quorum)).Resolve(n));
         var gap = new CoverageGap(0, 0, []);
         for (var partition = new PartitionId(0); partition.Index < Partitions; partition = new(partition.Index + 1))
         {
@@ -72,7 +72,7 @@ internal sealed class BackupCoverage
             foreach (var owner in OwnersOf(partition, n))
             {
                 if (BackupOf(owner, partition, n) is not { } backup) absent.Add(owner);
-                else if (_isStale[backup][partition.Index]) stale.Add(owner);
+                else if (!bucket.Consistent && _isStale[backup][partition.Index]) stale.Add(owner);
             }
 
             // An acknowledged write may be stored on no more than W owners.

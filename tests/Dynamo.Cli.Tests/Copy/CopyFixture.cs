@@ -7,35 +7,45 @@ namespace Dynamo.Cli.Tests.Copy;
 /// <summary>Base class for copy tests: a temporary directory, embedded clusters, and client operations.</summary>
 public abstract class CopyFixture : IAsyncLifetime
 {
+    protected static readonly NodeSettings FastReaping = NodeSettings.Standard with
+    {
+        ReapEvery = TimeSpan.FromMilliseconds(50),
+        ReapAfter = TimeSpan.Zero,
+        FenceEvery = TimeSpan.FromMilliseconds(10),
+    };
+
     private static readonly PutOptions ToAll = new() { W = QuorumSize.All, DW = QuorumSize.All };
 
     private readonly TemporaryFolder _folder = new();
-    private readonly List<EmbeddedCluster> _clusters = [];
+    private readonly Dictionary<EmbeddedCluster, string> _clusters = [];
 
     public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public virtual async Task DisposeAsync()
     {
-        foreach (var cluster in _clusters) await cluster.DisposeAsync();
+        foreach (var cluster in _clusters.Keys) await cluster.DisposeAsync();
         _folder.Dispose();
     }
 
     protected string PathOf(string name) => _folder.File(name);
 
+    protected string DataFolderOf(EmbeddedCluster cluster) => _clusters[cluster];
+
     /// <summary>Starts a cluster with empty stores. Clusters with the same name and size have the same id.</summary>
     protected async Task<EmbeddedCluster> Start(
         string name, int nodes = 1, bool onDisk = false, NodeSettings? settings = null)
     {
+        var data = PathOf(Path.GetRandomFileName());
         var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
         {
             ClusterName = name,
             Nodes = nodes,
             Partitions = 8,
             HttpPort = 0,
-            DataFolder = onDisk ? PathOf(Path.GetRandomFileName()) : null,
+            DataFolder = onDisk ? data : null,
             Settings = settings ?? NodeSettings.Standard,
         });
-        _clusters.Add(cluster);
+        _clusters.Add(cluster, data);
         await cluster.WhenConnected();
         return cluster;
     }

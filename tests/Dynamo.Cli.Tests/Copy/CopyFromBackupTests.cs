@@ -11,13 +11,6 @@ public sealed class CopyFromBackupTests : CopyFixture
 {
     private static readonly BucketProperties Sessions = new() { Ttl = TimeSpan.FromHours(1), AllowMult = false };
 
-    private static readonly NodeSettings FastReaping = NodeSettings.Standard with
-    {
-        ReapEvery = TimeSpan.FromMilliseconds(50),
-        ReapAfter = TimeSpan.Zero,
-        FenceEvery = TimeSpan.FromMilliseconds(10),
-    };
-
     [Fact]
     public async Task A_rebuilt_cluster_gets_its_properties_back()
     {

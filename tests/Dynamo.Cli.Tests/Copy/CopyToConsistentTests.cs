@@ -45,6 +45,20 @@ public sealed class CopyToConsistentTests : CopyFixture
         Assert.Equal("v", (await Run(target, "get", "one")).Text);
     }
 
+    [Fact]
+    public async Task A_consistent_type_is_not_copied_into_an_ordinary_one()
+    {
+        var (source, target) = (await Start("old"), await Start("new"));
+        await Create(source, "consistent=true");
+        await target.CreateBucketType("t", BucketProperties.Standard);
+        Exits(0, await Run(source, "put", "k", "v"));
+
+        var run = Exits(1, await Copy(source["node1"].Url, target));
+
+        Assert.Contains("consistent in the source but not in the target", run.Error);
+        Assert.Equal("", (await Run(target, "get", "k")).Text);
+    }
+
     private static async Task Create(EmbeddedCluster cluster, string property) =>
         Exits(0, await ToolRun.Of("bucket-type", "create", "t", property, "n_val=1", "--url", cluster["node1"].Url));
 

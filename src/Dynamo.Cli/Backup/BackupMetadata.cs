@@ -1,0 +1,45 @@
+using Dynamo.Core;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Backup;
+
+/// <summary>Reads the membership and the bucket properties that backups record.</summary>
+internal static class BackupMetadata
+{
+    /// <summary>Opens the database of a node's backup for reading.</summary>
+    public static ReaderPool Open(string folder) =>
+        new(Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder, IsBackup = true });
+
+    /// <summary>Returns the ring version that the node had settled on, or null if the backup has none.</summary>
+    public static RingVersion? RingVersionOf(ReaderConnection store)
+    {
+        if (store.Cell(Membership.Cell) is not { } cell) return null;
+        var reader = new WireReader(cell.Span);
+        if (MembershipHistory.Read(ref reader)?.Fold() is not { } history) return null;
+        var mark = store.Cell(BackupMark.Cell) is { } bytes ? BackupMark.Read(bytes.Span) : null;
+        return history.Find(mark?.Ring ?? 0) ?? history.Current;
+    }
+
+    /// <summary>Returns the latest properties of the buckets and bucket types in several backups.</summary>
+    public static PropertyTable PropertiesOf(IEnumerable<ReaderPool> stores)
+    {
+        var (entries, consistent) = (Gossip.Recall((ReadOnlyMemory<byte>?)null), ConsistentType.None);
+        foreach (var store in stores)
+        {
+            foreach (var (bucket, entry) in store.Read(PropertyCellsOf).SelectMany(static cell => Gossip.Recall(cell)))
+                if (entry.CompareTo(entries.GetValueOrDefault(bucket)) > 0) entries = entries.SetItem(bucket, entry);
+
+            // Consistent types are defined by the membership, and gossip holds only their changeable properties.
+            if (store.Read(RingVersionOf) is { } version) consistent = consistent.SetItems(version.ConsistentTypes);
+        }
+
+        return ConsistentType.Overlay(PropertyTable.Of(entries), consistent);
+    }
+
+    private static List<ReadOnlyMemory<byte>> PropertyCellsOf(ReaderConnection store) =>
+    [
+        .. Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}")
+            .Prepend(Gossip.PropertiesCell)
+            .Select(store.Cell).OfType<ReadOnlyMemory<byte>>(),
+    ];
+}
