@@ -42,6 +42,6 @@ internal sealed class GlibcFactAttribute : FactAttribute
     {
         var runtime = System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier;
         if (!OperatingSystem.IsLinux() || runtime.Contains("musl", StringComparison.Ordinal))
-            Skip = "Requires Linux with glibc.";
+            Skip = "Needs Linux with glibc.";
     }
 }
