@@ -15,13 +15,14 @@ internal sealed record ClientOutcome(IActorRef Client, ulong Correlation, Outcom
 /// </remarks>
 internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
-    private const int MaxTransferBytes = 64 << 20;
+    private const int MaxTransferBytes = 64 << 20, MaxSpareBatches = 8;
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
     private readonly RejectionLog _rejections;
     private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly Dictionary<IActorRef, Batch> _batches = [];
+    private readonly Stack<Batch> _spareBatches = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly RemoteListings _listings;
     private readonly Action _flush;
@@ -126,7 +127,8 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             return;
         }
 
-        if (!_batches.TryGetValue(client, out var batch)) _batches.Add(client, batch = new Batch());
+        if (!_batches.TryGetValue(client, out var batch))
+            _batches.Add(client, batch = _spareBatches.TryPop(out var spare) ? spare : new Batch());
         var at = batch.Outcomes.Entries.Length;
         ClientCodec.Write(batch.Outcomes.Entries, correlation, outcome);
         batch.Outcomes.Add(at);
@@ -143,13 +145,19 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
         Context.Dispatcher.Schedule(_flush);
     }
 
-    private void Send(IActorRef client, Batch batch) => batch.Outcomes.Flush((count, entries) =>
+    // Sends a batch and keeps it for reuse, because a new one would allocate and grow a buffer for every flush.
+    private void Send(IActorRef client, Batch batch)
     {
-        BeginReply(count);
-        _writer.Raw(entries);
-        Send(client, batch.HasPages);
-        return true;
-    });
+        batch.Outcomes.Flush((count, entries) =>
+        {
+            BeginReply(count);
+            _writer.Raw(entries);
+            Send(client, batch.HasPages);
+            return true;
+        });
+        batch.HasPages = false;
+        if (_spareBatches.Count < MaxSpareBatches) _spareBatches.Push(batch);
+    }
 
     private void BeginReply(int count)
     {
