@@ -10,16 +10,20 @@ internal static class WatchStream
     private const int MinRetryDelayMs = 25, MaxRetryDelayMs = 1_000;
 
     /// <summary>Streams a bucket's events, and retries every failure but a <see cref="BadRequest"/>.</summary>
-    /// <remarks>It polls only when the consumer asks for more, so a slow consumer buffers one page at most.</remarks>
+    /// <remarks>
+    /// It polls only when the consumer asks for more, so a slow consumer buffers one page at most. Each enumeration
+    /// calls <paramref name="createPoll"/> once, for the function that sends its polls.
+    /// </remarks>
     /// <exception cref="DynamoException">The bucket cannot be watched, or the cursor is invalid.</exception>
     public static async IAsyncEnumerable<WatchEvent> ReadAsync(
-        Func<WatchRequest, CancellationToken, Task<Outcome>> poll, string bucket, string? prefix, string? cursor,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        Func<Func<WatchRequest, CancellationToken, Task<Outcome>>> createPoll,
+        string bucket, string? prefix, string? cursor, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(bucket);
         var request = new WatchRequest(
             bucket, Encoding.UTF8.GetBytes(prefix ?? ""), cursor ?? "", WatchRequest.DefaultWait);
         if (request.Validate() is { } error) throw Rejected(new BadRequest(error.Message));
+        var poll = createPoll();
         for (var delay = MinRetryDelayMs; ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -32,7 +36,12 @@ internal static class WatchStream
                 continue;
             }
 
-            foreach (var change in page.ToEvents(request.Cursor)) yield return change;
+            foreach (var change in page.ToEvents(request.Cursor))
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return change;
+            }
+
             (request, delay) = (request with { Cursor = page.Cursor }, MinRetryDelayMs);
         }
 

@@ -113,7 +113,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     /// <exception cref="DynamoException">The bucket cannot be watched, or the cursor is invalid.</exception>
     public IAsyncEnumerable<WatchEvent> WatchAsync(
         string bucket, string? prefix = null, string? cursor = null, CancellationToken cancellationToken = default) =>
-        WatchStream.ReadAsync(Execute, bucket, prefix, cursor, cancellationToken);
+        WatchStream.ReadAsync(() => Execute, bucket, prefix, cursor, cancellationToken);
 
     /// <summary>Returns whether this node's failure detector considers another node reachable.</summary>
     public bool CanReach(NodeId other) => _port.Node?.View?.IsReachable(other) ?? false;

@@ -5,6 +5,8 @@ namespace Dynamo.Client;
 /// <content>Subscriptions, each of which is a child actor.</content>
 internal sealed partial class ClientActor
 {
+    private readonly SharedPolls _sharedPolls = new();
+
     private void OnWatch(WatchBucket watch)
     {
         var subscriber = Sender;
@@ -14,7 +16,7 @@ internal sealed partial class ClientActor
             return;
         }
 
-        var poller = WatchPoller.Of(Self, _asyncRequests, _status, _log);
+        var poller = WatchPoller.Of(Self, _asyncRequests, _sharedPolls, _status, _log);
         Context.ActorOf(Props.Create(() => new SubscriptionActor(watch, subscriber, poller)).WithDeploy(Deploy.Local));
     }
 

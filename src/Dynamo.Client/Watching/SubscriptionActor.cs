@@ -18,8 +18,8 @@ internal sealed class SubscriptionActor : UntypedActor
     {
         (_subscription, _subscriber) = (subscription, subscriber);
         _events = WatchStream
-            .ReadAsync(poller.Poll, subscription.Bucket, subscription.Prefix, subscription.Cursor, _stopping.Token)
-            .GetAsyncEnumerator();
+            .ReadAsync(() => poller.Poll, subscription.Bucket, subscription.Prefix, subscription.Cursor, default)
+            .GetAsyncEnumerator(_stopping.Token);
     }
 
     private enum State

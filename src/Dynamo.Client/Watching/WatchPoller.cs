@@ -10,18 +10,20 @@ namespace Dynamo.Client;
 /// polls, so that the consumer has read from a cluster whose changes the cursor does not cover.
 /// </remarks>
 /// <param name="send">Sends a poll to any node.</param>
+/// <param name="shared">The polls that the client's watches have in flight.</param>
 /// <param name="status">The client's status.</param>
 /// <param name="log">Receives the first of each series of failures.</param>
-internal sealed class WatchPoller(Func<WatchRequest, Task<Outcome>> send, ClientStatus status, ILoggingAdapter log)
+internal sealed class WatchPoller(
+    Func<WatchRequest, Task<Outcome>> send, SharedPolls shared, ClientStatus status, ILoggingAdapter log)
 {
     private int _clusterSwitches = status.ClusterSwitches;
     private bool _isFailing;
 
     /// <summary>Creates a poller that sends through a client's actor, and throws once that has stopped.</summary>
     public static WatchPoller Of(
-        IActorRef client, AsyncRequestTracker requests, ClientStatus status, ILoggingAdapter log)
+        IActorRef client, AsyncRequestTracker requests, SharedPolls shared, ClientStatus status, ILoggingAdapter log)
     {
-        return new WatchPoller(Send, status, log);
+        return new WatchPoller(Send, shared, status, log);
 
         Task<Outcome> Send(WatchRequest request)
         {
@@ -35,7 +37,7 @@ internal sealed class WatchPoller(Func<WatchRequest, Task<Outcome>> send, Client
     {
         var mustReset = request.Cursor.Length > 0 && status.ClusterSwitches != _clusterSwitches;
         if (mustReset) request = request with { Cursor = "" };
-        var outcome = await send(request).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var outcome = await shared.Poll(request, send, cancellationToken).ConfigureAwait(false);
         if (outcome is not WatchPage page)
         {
             if (!_isFailing && outcome is not BadRequest && !ReferenceEquals(outcome, RequestRouter.Stopped))

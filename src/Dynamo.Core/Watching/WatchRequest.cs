@@ -43,12 +43,29 @@ internal sealed record WatchRequest(string Bucket, ReadOnlyMemory<byte> Prefix, 
 /// <param name="IsReset">Whether changes may have been lost. There are no keys, and the cursor starts now.</param>
 internal sealed record WatchPage(ImmutableArray<ReadOnlyMemory<byte>> Keys, string Cursor, bool IsReset) : Outcome
 {
+    private CachedEvents? _cached;
+
     public override bool IsSuccess => true;
 
     public override string Sentence => IsReset ? "The watch was reset." : $"{Keys.Length} keys changed.";
 
     /// <summary>Returns the page as events, given the cursor of its request.</summary>
-    public IEnumerable<WatchEvent> ToEvents(string requestCursor)
+    /// <remarks>The result is cached, because all watches that share a poll receive the same page.</remarks>
+    public ImmutableArray<WatchEvent> ToEvents(string requestCursor)
+    {
+        // A with-expression copies the cache too. A race is harmless, since all threads compute the same events.
+        if (_cached is not { } cached || !ReferenceEquals(cached.Page, this) || cached.RequestCursor != requestCursor)
+            _cached = cached = new CachedEvents(this, requestCursor, [.. CreateEvents(requestCursor)]);
+        return cached.Events;
+    }
+
+    public bool Equals(WatchPage? other) =>
+        other is not null && Cursor == other.Cursor && IsReset == other.IsReset
+        && Keys.AsSpan().SequenceEqual(other.Keys.AsSpan(), KeyNameComparer.Instance);
+
+    public override int GetHashCode() => Keys.Length;
+
+    private IEnumerable<WatchEvent> CreateEvents(string requestCursor)
     {
         if (IsReset) yield return new WatchEvent(WatchEventKind.Reset, default, Cursor);
         else if (requestCursor.Length == 0) yield return new WatchEvent(WatchEventKind.Started, default, Cursor);
@@ -57,11 +74,7 @@ internal sealed record WatchPage(ImmutableArray<ReadOnlyMemory<byte>> Keys, stri
             yield return new WatchEvent(WatchEventKind.Changed, Keys[i], i == Keys.Length - 1 ? Cursor : requestCursor);
     }
 
-    public bool Equals(WatchPage? other) =>
-        other is not null && Cursor == other.Cursor && IsReset == other.IsReset
-        && Keys.AsSpan().SequenceEqual(other.Keys.AsSpan(), KeyNameComparer.Instance);
-
-    public override int GetHashCode() => Keys.Length;
+    private sealed record CachedEvents(WatchPage Page, string RequestCursor, ImmutableArray<WatchEvent> Events);
 }
 
 /// <summary>Compares key names by content.</summary>

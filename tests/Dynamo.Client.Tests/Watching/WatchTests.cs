@@ -113,7 +113,8 @@ public sealed class WatchTests : IDisposable
     {
         var status = new ClientStatus();
         var poller = new WatchPoller(
-            static _ => Task.FromResult<Outcome>(new WatchPage([], "c", IsReset: false)), status, NoLogger.Instance);
+            static _ => Task.FromResult<Outcome>(new WatchPage([], "c", IsReset: false)), new SharedPolls(), status,
+            NoLogger.Instance);
         var request = new WatchRequest("b", default, "c", TimeSpan.Zero);
         Assert.True(await poller.Poll(request, Token) is WatchPage { IsReset: false });
         status.IsUsingFallback = true;

@@ -182,5 +182,14 @@ public sealed class WatchTests
             [("a", "previous"), ("b", "next")], page.ToEvents("previous").Select(static e => (e.Key, e.Cursor)));
     }
 
+    [Fact]
+    public void The_events_of_a_page_are_reused_only_for_the_same_page_and_cursor()
+    {
+        var page = new WatchPage(["a"u8.ToArray(), "b"u8.ToArray()], "next", IsReset: false);
+        Assert.Same(page.ToEvents("previous")[0], page.ToEvents("previous")[0]);
+        Assert.Equal("later", (page with { Cursor = "later" }).ToEvents("previous")[^1].Cursor);
+        Assert.Equal("other", page.ToEvents("other")[0].Cursor);
+    }
+
     private static Key KeyOf(string name) => Key.Of(WatchConsumer.Bucket, name);
 }
