@@ -43,10 +43,10 @@ internal readonly struct KeyRange
     public bool IsEmpty { get; }
 
     /// <summary>The exclusive lower bound; null if the range starts at the bucket's first key or is unbounded.</summary>
-    public Key? After { get; }
+    public Key? After { get; init; }
 
     /// <summary>A key at or below the first of the range; null for no bound.</summary>
-    public Key? Start { get; }
+    public Key? Start { get; init; }
 
     /// <summary>Whether a key is in the range.</summary>
     public bool Contains(Key key) =>

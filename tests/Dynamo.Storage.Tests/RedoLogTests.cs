@@ -102,6 +102,18 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Fact]
+    public void A_full_disk_gets_back_the_space_that_the_log_does_not_use()
+    {
+        using var engine = SqliteEngine.Open(Options with { BeforeFlush = TransactionGate.FullDisk });
+        engine.Store(Put(KeyOf(0), Stored(1, "kept")));
+        var log = RedoFile.PathOf(_folder.Database, 0);
+        Assert.True(new FileInfo(log).Length > 64 << 10);
+        Assert.Throws<StoreFailedException>(() => CopyDatabase(_folder, _folder.Database + ".copy"));
+        Assert.InRange(new FileInfo(log).Length, 1, 200);
+        Assert.Equal("kept", TextOf(engine.Read(P0, KeyOf(0))));
+    }
+
+    [Fact]
     public void A_log_that_cannot_be_flushed_at_shutdown_is_kept_for_the_next_start()
     {
         using (var engine = SqliteEngine.Open(Options with { BeforeFlush = TransactionGate.FullDisk }))

@@ -332,8 +332,8 @@ internal sealed class Fleet : IDisposable
             $"dynamo.http.token=",
             $"dynamo.storage.folder={_disks[node].Folder}",
             $"dynamo.storage.engine={Engine}",
-            // Small, so that faults also hit snapshots and truncation.
-            .. Engine == "akka-persistence" ? ["dynamo.storage.akka-persistence.snapshot-after=1MiB"] : (string[])[],
+            // Small, so that faults also hit snapshots, truncation and flushes.
+            Engine == "akka-persistence" ? "dynamo.storage.akka-persistence.snapshot-after=1MiB" : "dynamo.storage.redo-log=512KiB",
             $"dynamo.cluster.partitions={Partitions}",
             $"dynamo.cluster.key={KeyOf(ClusterOf(node))}",
             $"dynamo.cluster.members=[{members}]",

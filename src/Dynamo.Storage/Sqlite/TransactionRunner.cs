@@ -72,18 +72,24 @@ internal sealed class TransactionRunner : IDisposable
         _schedule.OnWrite(Now);
         var error = Attempt(CommitChanges, _options.BeforeTransaction);
         _changes.Clear();
+        if (error is not null) _cache.Clear();
         return SetError(error);
     }
 
     /// <summary>Runs maintenance in a transaction. A failure does not set <see cref="Error"/>.</summary>
-    public string? Run(Action<WriterConnection> work) => Attempt(
-        connection =>
+    public string? Run(Action<WriterConnection> work)
+    {
+        var error = Attempt(Transaction, _options.BeforeTransaction);
+        if (error is not null) _cache.Clear();
+        return error;
+
+        void Transaction(WriterConnection connection)
         {
             connection.Begin();
             work(connection);
             _totals.Add(connection.Commit());
-        },
-        _options.BeforeTransaction);
+        }
+    }
 
     /// <summary>Returns the time until <see cref="RunBackgroundWork"/> has work, or null if it has none.</summary>
     public TimeSpan? TimeUntilBackgroundWork()
@@ -101,8 +107,10 @@ internal sealed class TransactionRunner : IDisposable
         if (_schedule.NextStep() <= Now) FlushStep(FlushSchedule.RowsPerStep(batchSize), out _);
     }
 
-    /// <summary>Makes commits bypass the redo log (1), or ends that (-1). Calls nest. Thread-safe.</summary>
-    public void SuspendRedoLog(int change) => Interlocked.Add(ref _suspensions, change);
+    /// <summary>Makes commits bypass the redo log until the matching <see cref="ResumeRedoLog"/>. Thread-safe.</summary>
+    public void SuspendRedoLog() => Interlocked.Increment(ref _suspensions);
+
+    public void ResumeRedoLog() => Interlocked.Decrement(ref _suspensions);
 
     /// <summary>Moves rows from the redo log to the database, sealing the active segment if no other is left.</summary>
     public string? FlushStep(int maxRows, out bool isEmpty)
@@ -181,6 +189,7 @@ internal sealed class TransactionRunner : IDisposable
         catch (SqliteFailure e)
         {
             RollBack(disconnect: e.NeedsNewConnection);
+            if (e.Primary == SQLitePCL.raw.SQLITE_FULL) _log.ReleaseUnusedSpace();
             return e.Describe(_path);
         }
 #pragma warning disable CA1031 // Any other exception is a bug, but the thread must survive and complete the batch.
@@ -194,7 +203,6 @@ internal sealed class TransactionRunner : IDisposable
 
     private void RollBack(bool disconnect)
     {
-        _cache.Clear();
         if (_connection is null || (_connection.TryRollback() && !disconnect)) return;
         _connection.Dispose();
         _connection = null;

@@ -48,7 +48,7 @@ internal sealed class Writer : IDisposable
     /// <exception cref="StoreFailedException">The flush failed.</exception>
     public void WithEmptyRedoLog(Action action)
     {
-        Transactions.SuspendRedoLog(1);
+        Transactions.SuspendRedoLog();
         try
         {
             for (var isEmpty = false; !isEmpty;)
@@ -58,7 +58,7 @@ internal sealed class Writer : IDisposable
         }
         finally
         {
-            Transactions.SuspendRedoLog(-1);
+            Transactions.ResumeRedoLog();
         }
     }
 

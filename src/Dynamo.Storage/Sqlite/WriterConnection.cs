@@ -14,7 +14,7 @@ internal sealed class WriterConnection : Connection
     private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
         _putLease, _putCell, _updateCounts, _saveSize;
 
-    // Flushed rows change the table of counts, but not the totals, which have included them since they were logged.
+    // A record that leaves the redo log changes the table of counts, but not the totals, which already include it.
     private readonly CountChanges _counts = new(), _flushedCounts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _changed = [];
     private readonly RowCache _cache;
@@ -241,19 +241,20 @@ internal sealed class WriterConnection : Connection
 
     private void PutRecord(RecordRow id, StoredRecord stored)
     {
-        var previous = FindPrevious(id);
+        var previous = FindPrevious(id, out var visible);
         var row = Replace(id, previous, stored);
         _changed.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
-        _counts.Replace(id, previous?.Size, row.Size);
+        _counts.Replace(id, visible, row.Size);
     }
 
     private void RemoveRecord(RecordRow id)
     {
-        if (FindPrevious(id) is not { } previous) return;
+        var previous = FindPrevious(id, out var visible);
+        if (visible is null) return;
         Release(id, previous, []);
         _removeRecord.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name).Run();
         _changed.Add((id, null));
-        _counts.Replace(id, previous.Size, null);
+        _counts.Replace(id, visible, null);
     }
 
     private PackedRow Replace(RecordRow id, PreviousRow? previous, StoredRecord stored)
@@ -315,11 +316,18 @@ internal sealed class WriterConnection : Connection
         if (large is { } id) _bodies.Remove(id);
     }
 
-    // The cache matches the database here, because a row changes at most once per transaction, and a logged record is
-    // flushed first. It does not hold the id of a large body.
-    private PreviousRow? FindPrevious(RecordRow id) => _cache.Peek(id) is { BodyBytes: <= LargeBodies.MaxInlineBytes } cached
-        ? new PreviousRow(cached.Size, null, cached.Indexed is { } indexed ? IndexRows.TermsOf(indexed) : [])
-        : ReadPrevious(id);
+    // Returns the database's row, and the size of the record that readers see, which may be in the redo log.
+    private PreviousRow? FindPrevious(RecordRow id, out RowSize? visible)
+    {
+        var logged = _memtable.Find(id)?.Size;
+        // A row changes at most once per transaction, so the cache is current. It lacks the id of a large body.
+        var previous = logged is null && _cache.Peek(id) is { BodyBytes: <= LargeBodies.MaxInlineBytes } cached
+            ? new PreviousRow(cached.Size, null, cached.Indexed is { } indexed ? IndexRows.TermsOf(indexed) : [])
+            : ReadPrevious(id);
+        if (logged is not null) _flushedCounts.Replace(id, previous?.Size, logged);
+        visible = logged ?? previous?.Size;
+        return previous;
+    }
 
     private PreviousRow? ReadPrevious(RecordRow id)
     {

@@ -11,6 +11,9 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class Memtable
 {
+    // Commits need the lock, so a scan releases it after reading this many records.
+    private const int RecordsPerLock = 32;
+
     private readonly Lock _lock = new();
     private readonly SortedDictionary<PartitionId, SortedKeyTable<Entry>> _partitions = [];
     private readonly MemoryIndex _index = new();
@@ -93,7 +96,7 @@ internal sealed class Memtable
     public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
         Keys(partition, table => table.Before(before), limit);
 
-    /// <summary>Returns enough records of a range to overfill a page. A corrupt record is null.</summary>
+    /// <summary>Returns the first records of a range: a full page and one more. A corrupt record is null.</summary>
     /// <param name="partition">The partition.</param>
     /// <param name="range">The range.</param>
     /// <param name="replaced">Keys that have queued changes. They are left out, and do not fill the page.</param>
@@ -103,22 +106,26 @@ internal sealed class Memtable
     public List<(Key Key, StoredRecord? Stored)> Records(
         PartitionId partition, KeyRange range, IEnumerable<Key> replaced, int limit, long maxBytes)
     {
-        var page = new List<(Key, StoredRecord?)>();
+        var page = new List<(Key Key, StoredRecord? Stored)>();
         var (skipped, count, bytes) = (replaced.ToHashSet(), 0, 0L);
-        lock (_lock)
+        while (true)
         {
-            if (!_partitions.TryGetValue(partition, out var table)) return page;
-            foreach (var (key, entry) in table.In(range))
+            lock (_lock)
             {
-                if (skipped.Contains(key)) continue;
-                var stored = entry.Row.Read();
-                page.Add((key, stored));
-                if (count >= limit || bytes >= maxBytes) break;
-                if (stored is not null) (count, bytes) = (count + 1, bytes + entry.Row.BodyBytes);
+                if (!_partitions.TryGetValue(partition, out var table)) return page;
+                var start = page.Count;
+                foreach (var (key, entry) in table.In(range).Where(row => !skipped.Contains(row.Key)).Take(RecordsPerLock))
+                {
+                    var stored = entry.Row.Read();
+                    page.Add((key, stored));
+                    if (count >= limit || bytes >= maxBytes) return page;
+                    if (stored is not null) (count, bytes) = (count + 1, bytes + entry.Row.BodyBytes);
+                }
+
+                if (page.Count - start < RecordsPerLock) return page;
+                range = range with { After = page[^1].Key, Start = page[^1].Key };
             }
         }
-
-        return page;
     }
 
     /// <summary>Takes a snapshot for an index query. It must be disposed.</summary>
@@ -181,7 +188,7 @@ internal sealed class Memtable
         internal void Changing(RecordRow id, bool hasEntry) => _hadEntry.TryAdd(id, hasEntry);
     }
 
-    // An overwrite changes the entry in place, so a hot key leaves no garbage in the old generation.
+    // An overwrite changes the entry in place, so a hot key creates no long-lived garbage.
     private sealed class Entry
     {
         public LoggedRow Row { get; set; }

@@ -85,6 +85,20 @@ internal sealed class RedoFile : IDisposable
         }
     }
 
+    /// <summary>Attempts to shorten the file.</summary>
+    public void TryTruncate(long length)
+    {
+        try
+        {
+            RandomAccess.SetLength(_handle, length);
+            Length = length;
+        }
+        catch (Exception fault) when (IsIoFault(fault))
+        {
+            // The space stays in use, and the caller already reports the full disk.
+        }
+    }
+
     /// <summary>Fills a buffer, unless the file ends first. Returns the number of bytes read. Thread-safe.</summary>
     public int Read(Span<byte> buffer, long offset)
     {

@@ -18,8 +18,8 @@ internal sealed class RedoLog : IDisposable
     // Each row costs memory in the memtable, so it counts as at least this many bytes of its segment.
     private const int MinBytesPerRow = 1 << 10;
 
-    // Commits wait for a flush step, so a step is limited in bytes, and in the rows that it may skip per row written.
-    private const int MaxStepBytes = 1 << 20, MaxSkippedPerRow = 16;
+    // Commits wait for a flush step, so it is also limited in bytes, and in the other segment's rows that it passes.
+    private const int MaxStepBytes = 1 << 20, MaxSkippedRows = 2048;
 
     private readonly string _path;
     private readonly SqliteOptions _options;
@@ -33,6 +33,8 @@ internal sealed class RedoLog : IDisposable
     private readonly List<(RecordRow Id, PackedRow Row, int Offset, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
     private RedoSegment[] _segments = [];
     private RecordRow? _flushed;
+
+    // Whether the manifest on disk may differ from the fields above. Even a failed commit may have reached the disk.
     private bool _isManifestStale;
 
     public RedoLog(string path, SqliteOptions options, RowCache cache, StoreTotals totals, Memtable memtable) =>
@@ -82,7 +84,11 @@ internal sealed class RedoLog : IDisposable
     public bool Accepts(List<StoreChange> changes) =>
         _options is { RedoLogBytes: > 0, Sync: SyncMode.Full }
         && (Active is not null || _segments.Length < RedoFile.Count)
-        && changes.TrueForAll(static change => change is StoreChange.PutRecord { Stored.Record.BodyBytes: <= MaxBodyBytes });
+        && changes.TrueForAll(static change => change is StoreChange.PutRecord
+        {
+            // Recovery could not decode a longer key.
+            Stored.Record.BodyBytes: <= MaxBodyBytes, Key.Name.Length: <= Key.MaxNameBytes,
+        });
 
     /// <summary>Attempts to make a batch durable in the log. Each row must occur only once.</summary>
     /// <returns>False if the log's file cannot be written. <see cref="WriteThrough"/> may still succeed.</returns>
@@ -121,13 +127,7 @@ internal sealed class RedoLog : IDisposable
         if (_isManifestStale) ManifestOf(_segments, _flushed).Save(connection);
         foreach (var change in changes)
         {
-            // The logged record is flushed first, so that the change is counted against the row that readers see.
-            if (RecordRow.Of(change) is { } id && _memtable.Find(id) is { } logged)
-            {
-                connection.Flush(id, logged);
-                superseded.Add((id, logged));
-            }
-
+            if (RecordRow.Of(change) is { } id && _memtable.Find(id) is { } logged) superseded.Add((id, logged));
             connection.Apply(change);
         }
 
@@ -153,7 +153,7 @@ internal sealed class RedoLog : IDisposable
         foreach (var entry in _memtable.After(_flushed))
         {
             if (rows.Count == Math.Min(maxRows, segment.LiveRows) || bytes >= MaxStepBytes) break;
-            if (skipped == maxRows * MaxSkippedPerRow) break;
+            if (skipped == MaxSkippedRows) break;
             last = entry.Id;
             if (entry.Row.Segment != segment)
             {
@@ -168,14 +168,21 @@ internal sealed class RedoLog : IDisposable
         var (segments, flushed) = rows.Count == segment.LiveRows ? (_segments[1..], null) : (_segments, last);
         connection.Begin();
         foreach (var (id, row) in rows) connection.Flush(id, row);
+        if (segments != _segments) connection.SaveSizes(_totals.Sizes.TakeUnsaved());
         CommitManifest(connection, segments, flushed);
         foreach (var (id, _) in rows) _memtable.Remove(id);
+    }
+
+    /// <summary>Returns the space that no segment uses to the file system, because the disk is full.</summary>
+    public void ReleaseUnusedSpace()
+    {
+        foreach (var file in _files) file?.TryTruncate(Array.Find(_segments, s => s.File == file)?.Length ?? 0);
     }
 
     /// <summary>Deletes the files if the log is empty. A file that remains is harmless.</summary>
     public void DeleteIfEmpty()
     {
-        if (!IsEmpty) return;
+        if (!IsEmpty || _isManifestStale) return;
         try
         {
             foreach (var file in RedoFile.PathsOf(_path)) File.Delete(file);
@@ -221,7 +228,7 @@ internal sealed class RedoLog : IDisposable
         _counts.Clear();
         _cached.Clear();
         _appended.Clear();
-        // This transaction writes nothing, but it fails the batch if the database could not be written later.
+        // This transaction writes nothing, but it takes the write lock, so a locked or read-only database fails the batch.
         connection.Begin();
         foreach (var put in changes.Cast<StoreChange.PutRecord>())
         {
@@ -237,6 +244,7 @@ internal sealed class RedoLog : IDisposable
 
     private void CommitManifest(WriterConnection connection, RedoSegment[] segments, RecordRow? flushed)
     {
+        _isManifestStale = true;
         ManifestOf(segments, flushed).Save(connection);
         connection.Commit();
         (_segments, _flushed, _isManifestStale) = (segments, flushed, false);
