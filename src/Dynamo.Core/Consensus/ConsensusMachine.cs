@@ -29,6 +29,9 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <inheritdoc cref="ConsensusNode.LatestView"/>
     public Func<ClusterView?> LatestView { init => _node.LatestView = value; }
 
+    /// <inheritdoc cref="ConsensusNode.BackgroundShare"/>
+    public Func<double> BackgroundShare { init => _node.BackgroundShare = value; }
+
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
 
@@ -112,6 +115,7 @@ internal sealed class ConsensusMachine : INodeMachine
         {
             View = old.View,
             LatestView = old.LatestView,
+            BackgroundShare = old.BackgroundShare,
             Now = old.Now,
             Effects = old.Effects,
         };

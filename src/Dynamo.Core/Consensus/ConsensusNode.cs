@@ -34,6 +34,9 @@ internal sealed class ConsensusNode
     /// <summary>The source of the node's latest view, which may be newer than <see cref="View"/>.</summary>
     public Func<ClusterView?> LatestView { get; set; } = static () => null;
 
+    /// <summary>The source of the node's <see cref="BackgroundPace.Share"/>.</summary>
+    public Func<double> BackgroundShare { get; set; } = static () => 1;
+
     public ChangeReporter Changes { get; }
 
     public Instant Now { get; set; }

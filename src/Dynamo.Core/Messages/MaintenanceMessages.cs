@@ -185,11 +185,28 @@ public sealed record FenceIs(Fence Fence) : Message;
 
 /// <summary>A node-local request for a replica's records that are ready to be reaped.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReapCandidates(RequestId Id, PartitionId Partition) : Message;
+public sealed record ReapCandidates(RequestId Id, PartitionId Partition) : Message
+{
+    /// <summary>The maximum number of records. <see cref="NodeSettings.ReapBatch"/> also applies.</summary>
+    internal int Limit { get; init; } = int.MaxValue;
+
+    /// <summary>Whether to leave out the buckets that are replicated across clusters.</summary>
+    internal bool IsUnreplicatedOnly { get; init; }
+
+    /// <summary>Whether to read a page of the <see cref="CandidateScan"/> instead of returning records.</summary>
+    internal bool IsScan { get; init; }
+}
 
 /// <summary>The node-local response to <see cref="ReapCandidates"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReapCandidatesReply(RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message;
+public sealed record ReapCandidatesReply(RequestId Id, PartitionId Partition, ImmutableArray<ReapItem> Items) : Message
+{
+    /// <summary>Whether more records may be ready.</summary>
+    internal bool HasMore { get; init; }
+
+    /// <summary>Whether the replica's <see cref="CandidateScan"/> has pages left to read.</summary>
+    internal bool NeedsScan { get; init; }
+}
 
 /// <summary>A node-local request that anti-entropy repair keys on which two replicas differ.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -42,7 +42,8 @@ internal sealed class NodeMachines(
 
     public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
 
-    public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy()) { LatestView = View };
+    public ConsensusMachine CreateConsensus() =>
+        new(self, store, settings, entropy()) { LatestView = View, BackgroundShare = BackgroundShare };
 
     public PageReader CreatePageReader() => new(self, store, settings);
 

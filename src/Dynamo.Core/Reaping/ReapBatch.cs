@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 
 /// <summary>One batch of keys going through the reaping stages. A key that any node vetoes is dropped.</summary>
 /// <remarks><see cref="Reaper"/> describes the stages, <see cref="Fence"/> fences and <see cref="ReapMark"/> terms.</remarks>
-internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
+internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId, List<ReapCandidatesReply> candidates)
 {
     private const int MaxAttempts = 10;
     private const int MaxFencePolls = 30;
@@ -16,7 +16,9 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
     ];
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private readonly SortedDictionary<int, List<ReapItem>> _items = [];
+    private readonly SortedDictionary<int, ImmutableArray<ReapItem>> _items =
+        new(candidates.ToDictionary(static reply => reply.Partition.Index, static reply => reply.Items));
+
     private readonly SortedDictionary<int, ImmutableArray<ReapItem>> _guarded = [];
     private readonly SortedDictionary<ulong, PendingRequest> _pending = [];
     private readonly SortedSet<(int Partition, Key Key)> _vetoed = [];
@@ -36,18 +38,7 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId)
     /// <summary>The number of keys that all of their owners have reaped.</summary>
     public int Removed { get; private set; }
 
-    public bool IsEmpty => _items.Count == 0;
-
-    public int Count { get; private set; }
-
     private ReapStage Stage => Order[_stage];
-
-    public void Add(PartitionId partition, ImmutableArray<ReapItem> items)
-    {
-        if (items.IsEmpty) return;
-        Count += items.Length;
-        _items.Add(partition.Index, [.. items]);
-    }
 
     /// <summary>Sends the requests of the current stage.</summary>
     public void StartStage(Instant now, Effects effects)

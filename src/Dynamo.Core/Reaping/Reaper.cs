@@ -24,22 +24,17 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Reaper : INodeMachine
 {
-    private const int MaxPartitionsPerRound = 64;
+    // Bounds the cost of an idle round on a very large ring. A round that continues a backlog is not limited.
+    private const int MaxPartitionsPerIdleRound = 1_024;
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly string _clusterId;
-    private int _batchLimit;
-
-    // Of two linked clusters, the one with the lower id reaps for both. The other reaps only its unreplicated buckets.
-    private bool _reapsAll;
+    private readonly CandidateCollector _collector;
+    private readonly ScanScheduler _scans;
     private ulong _nextId;
     private ClusterView? _view;
-    private List<PartitionId> _ownedPartitions = [];
-    private int _next;
-    private int _pendingReplicas;
-    private ulong _roundStartId;
     private ReapBatch? _batch;
-    private bool _isBatchRunning;
+    private bool _hasBacklog;
     private Instant _nextRound;
 
     /// <summary>Creates a reaper, which is idle until it receives a cluster view.</summary>
@@ -57,23 +52,20 @@ public sealed class Reaper : INodeMachine
         _share = share ?? (static () => 1);
         _settings = settings;
         _nextId = entropy >> 16;
+        _collector = new CandidateCollector(NextId);
+        _scans = new ScanScheduler(NextId, _share);
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
-    public Instant Deadline => _isBatchRunning ? _batch!.Deadline : _settings.ReapEvery == TimeSpan.Zero ? Instant.Never : _nextRound;
+    public Instant Deadline => _settings.ReapEvery == TimeSpan.Zero
+        ? Instant.Never
+        : Instant.Min(_batch?.Deadline ?? _nextRound, _scans.Deadline);
 
     void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view);
 
     public void OnView(ClusterView view)
     {
-        if (!ReferenceEquals(_view?.Ring, view.Ring))
-        {
-            _ownedPartitions = [];
-            for (var p = 0; p < view.Ring.PartitionCount; p++)
-                if (view.Ring.OwnerOf(new PartitionId(p)) == view.Self) _ownedPartitions.Add(new PartitionId(p));
-            _next = 0;
-        }
-
+        if (!ReferenceEquals(_view?.Ring, view.Ring)) _collector.OnRing(view);
         _view = view;
     }
 
@@ -82,20 +74,15 @@ public sealed class Reaper : INodeMachine
     {
         switch (message)
         {
-            case ReapCandidatesReply reply when !_isBatchRunning && _pendingReplicas > 0 && reply.Id.Value > _roundStartId:
-                _pendingReplicas--;
-                if (_batch!.Count < _batchLimit) _batch.Add(reply.Partition, _reapsAll ? reply.Items : [.. reply.Items.Where(IsLocalOnly)]);
-                if (_pendingReplicas > 0) break;
-                if (_batch.IsEmpty) _batch = null;
-                else
-                {
-                    _isBatchRunning = true;
-                    _batch.StartStage(now, effects);
-                }
-
+            case ReapCandidatesReply reply when _collector.Awaits(reply):
+                if (reply.NeedsScan) _scans.Add(reply.Partition);
+                if (!_collector.Continue(reply, effects)) StartBatch(now, effects);
                 break;
-            case ReapReply reply when _isBatchRunning:
-                _batch!.OnReply(from, reply, now, effects);
+            case ReapCandidatesReply reply:
+                _scans.OnReply(reply, now);
+                break;
+            case ReapReply reply:
+                _batch?.OnReply(from, reply, now, effects);
                 break;
         }
 
@@ -106,39 +93,56 @@ public sealed class Reaper : INodeMachine
     public void OnTime(Instant now, Effects effects)
     {
         if (_view is null || now < Deadline) return;
-        if (_isBatchRunning) _batch!.OnTime(now, effects);
-        else CollectCandidates(now, effects);
+        _scans.OnTime(_view.Self, now, effects);
+        if (_batch is not null)
+        {
+            _batch.OnTime(now, effects);
+        }
+        else if (now >= _nextRound)
+        {
+            // A busy replica may still be holding up the previous round. Reap what the others have offered.
+            StartBatch(now, effects);
+            if (_batch is null) StartRound(now, effects);
+        }
+
         FinishBatchIfDone(now, effects);
     }
 
-    private void CollectCandidates(Instant now, Effects effects)
+    private void StartRound(Instant now, Effects effects)
     {
         _nextRound = now + _settings.ReapEvery;
-        _batchLimit = Math.Max(1, (int)(_settings.ReapBatch * _share()));
-        // Abandon the previous round, to which a busy replica may not have responded yet.
-        (_batch, _pendingReplicas) = (null, 0);
-        if (_ownedPartitions.Count == 0 || !_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return;
-        _reapsAll = _view.Rings?.AnyLink is not { } link
-            || (_view.RemoteCluster is { IsStable: true, Error: null } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0);
-        if (!_reapsAll && !_view.Buckets.HasUnreplicatedBuckets) return;
-        _batch = new ReapBatch(_view!, () => new RequestId(++_nextId));
-        _pendingReplicas = Math.Min(MaxPartitionsPerRound, _ownedPartitions.Count);
-        _roundStartId = _nextId;
-        for (var i = 0; i < _pendingReplicas; i++)
-        {
-            effects.Send(_view!.Self, new ReapCandidates(new RequestId(++_nextId), _ownedPartitions[_next]));
-            _next = (_next + 1) % _ownedPartitions.Count;
-        }
+        var maxKeys = Math.Max(1, (int)(_settings.ReapBatch * _share()));
+        _collector.Start(CurrentScope(), maxKeys, _hasBacklog ? int.MaxValue : MaxPartitionsPerIdleRound, effects);
+        _hasBacklog = false;
+    }
+
+    private void StartBatch(Instant now, Effects effects)
+    {
+        var candidates = _collector.Finish();
+        if (candidates.Count == 0 || _collector.Scope != CurrentScope()) return;
+        _batch = new ReapBatch(_view!, NextId, candidates);
+        _batch.StartStage(now, effects);
     }
 
     private void FinishBatchIfDone(Instant now, Effects effects)
     {
-        if (!_isBatchRunning || !_batch!.IsFinished) return;
-        if (_batch.Removed > 0) effects.Observe(new Observation.Reaped(_batch.Removed));
-        // A full batch suggests that more tombstones are waiting.
-        if (_batch.Removed >= _batchLimit) _nextRound = now;
+        if (_batch is not { IsFinished: true, Removed: var removed }) return;
         _batch = null;
-        _isBatchRunning = false;
+        // Pause if nothing was removed, because keys that are all vetoed would otherwise be retried in a tight loop.
+        if (removed == 0) return;
+        effects.Observe(new Observation.Reaped(removed));
+        _hasBacklog = _collector.HasMore;
+        if (_hasBacklog) _nextRound = now;
+    }
+
+    private ReapScope CurrentScope()
+    {
+        if (!_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return ReapScope.None;
+        // Of two linked clusters, the one with the lower id reaps for both.
+        if (_view.Rings?.AnyLink is not { } link) return ReapScope.All;
+        if (_view.RemoteCluster is { IsStable: true, Error: null } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0)
+            return ReapScope.All;
+        return _view.Buckets.HasUnreplicatedBuckets ? ReapScope.Unreplicated : ReapScope.None;
     }
 
     private bool AreAllMembersAvailable()
@@ -150,5 +154,5 @@ public sealed class Reaper : INodeMachine
         return true;
     }
 
-    private bool IsLocalOnly(ReapItem item) => !_view!.PropertiesOf(item.Key.Bucket).Replicate;
+    private RequestId NextId() => new(++_nextId);
 }

@@ -7,6 +7,9 @@ namespace Dynamo.Core;
 internal sealed class ReplicaReaping
 {
     private const int MaxCandidates = 10_000;
+
+    // Bounds the size of the messages that carry a partition's candidates.
+    private const int MaxKeyBytes = 512 << 10;
     private static readonly TimeSpan GuardLifetime = TimeSpan.FromMinutes(1);
     private readonly ReplicaContext _node;
     private readonly SortedDictionary<Key, Instant> _candidates = [];
@@ -16,7 +19,12 @@ internal sealed class ReplicaReaping
     // Changes whenever a guard is lost, so that the reaper can tell whether all were held without interruption.
     private ulong _runId;
     private Key? _cursor;
-    private bool _hasOverflowed;
+
+    // No untracked candidate has changed since this time.
+    private Instant? _untrackedSince;
+
+    // No guard expires before this time.
+    private Instant _guardsExpireAt = Instant.Never;
 
     public ReplicaReaping(ReplicaContext node, ulong entropy)
     {
@@ -24,21 +32,30 @@ internal sealed class ReplicaReaping
         _runId = _random.Next();
     }
 
-    /// <summary>Tracks a row that the replica has written or scanned.</summary>
+    /// <summary>Whether a candidate did not fit in the table. A scan that will find it resets this.</summary>
+    public bool HasOverflowed { get; set; }
+
+    /// <summary>Whether the table of candidates is full.</summary>
+    public bool IsFull => _candidates.Count >= MaxCandidates;
+
+    /// <summary>Whether the table is worth refilling. It may never be empty, since some keys stay for long.</summary>
+    public bool HasRoom => _candidates.Count <= MaxCandidates / 2;
+
+    /// <summary>Tracks a row that the replica has written.</summary>
     public void Track(Key key, Record record, Instant now)
     {
         if (!IsCandidate(record)) _candidates.Remove(key);
-        else if (_candidates.Count < MaxCandidates || _candidates.ContainsKey(key)) _candidates[key] = now;
-        else _hasOverflowed = true;
+        else if (!IsFull || _candidates.ContainsKey(key)) _candidates[key] = now;
+        else (HasOverflowed, _untrackedSince) = (true, now);
     }
 
-    /// <summary>Returns true, once, when candidates were left untracked and there is now room for them.</summary>
-    public bool MustRescan()
+    /// <summary>Tracks a row that a scan has found, without restarting its <see cref="NodeSettings.ReapAfter"/>.</summary>
+    public void TrackScanned(Key key, Record record, Instant now)
     {
-        // Do not wait until the list is empty, because some candidates may stay for a long time.
-        if (!_hasOverflowed || _candidates.Count > MaxCandidates / 2) return false;
-        _hasOverflowed = false;
-        return true;
+        _untrackedSince ??= now;
+        if (!IsCandidate(record) || _candidates.ContainsKey(key)) return;
+        if (IsFull) HasOverflowed = true;
+        else _candidates.Add(key, _untrackedSince.Value);
     }
 
     /// <summary>Returns whether a guard rejects a record because it holds a superseded value.</summary>
@@ -52,22 +69,26 @@ internal sealed class ReplicaReaping
     /// <summary>Returns the candidates that have been unchanged for <see cref="NodeSettings.ReapAfter"/>.</summary>
     public ReapCandidatesReply Candidates(ReapCandidates request, ClusterView? view, Instant now)
     {
+        if (view is null) return new ReapCandidatesReply(request.Id, request.Partition, []);
+        var due = new List<Key>();
+        foreach (var (key, since) in _candidates)
+            if (now >= since + _node.Settings.ReapAfter && !(request.IsUnreplicatedOnly && view.PropertiesOf(key.Bucket).Replicate))
+                due.Add(key);
+
+        // Resume after the cursor and wrap around, so that keys that are vetoed do not starve the others.
+        var start = _cursor is { } cursor ? Math.Max(0, due.FindIndex(key => key.CompareTo(cursor) > 0)) : 0;
         var items = ImmutableArray.CreateBuilder<ReapItem>();
-        // Resume at the cursor, so that keys on which the owners disagree do not starve the others.
-        var from = _cursor;
-        _cursor = null;
-        foreach (var (key, since) in _candidates.ToList())
+        var (limit, visited, bytes) = (Math.Min(request.Limit, _node.Settings.ReapBatch), 0, 0);
+        for (; visited < due.Count && items.Count < limit && bytes < MaxKeyBytes; visited++)
         {
-            if (view is null || now < since + _node.Settings.ReapAfter || (from is not null && key.CompareTo(from) <= 0)) continue;
-            if (items.Count == _node.Settings.ReapBatch) break;
-            _cursor = key;
+            var key = _cursor = due[(start + visited) % due.Count];
+            bytes += key.BucketUtf8.Length + key.Name.Length;
             var read = _node.Store.Read(_node.Partition, key);
             if (read.Stored is not { Record: var record } || !IsCandidate(record)) _candidates.Remove(key);
             else if (!read.Queued) items.Add(Item(key, view.PropertiesOf(key.Bucket).NVal, record));
         }
 
-        if (items.Count < _node.Settings.ReapBatch) _cursor = null;
-        return new ReapCandidatesReply(request.Id, request.Partition, items.DrainToImmutable());
+        return new ReapCandidatesReply(request.Id, request.Partition, items.DrainToImmutable()) { HasMore = visited < due.Count };
     }
 
     /// <summary>Returns the response to any stage except Remove.</summary>
@@ -83,11 +104,12 @@ internal sealed class ReplicaReaping
 
     /// <summary>Returns the stored record if it still matches an item, otherwise null.</summary>
     public Record? MatchingRecord(ReapItem item) =>
-        _node.Store.Read(_node.Partition, item.Key).Stored is { Record: var record } && VersionsHash.Of(record) == item.Versions
-            // The hash does not show whether an expired value has been replaced by a tombstone here yet.
-            && record.IsDeleted == item.Live.IsEmpty
-            ? record
-            : null;
+        _node.Store.Read(_node.Partition, item.Key) is var read && Matches(read, item) ? read.Stored!.Record : null;
+
+    private static bool Matches(StoreRead read, ReapItem item) =>
+        read.Stored is { Record: var record } && VersionsHash.Of(record) == item.Versions
+        // The hash does not show whether an expired value has been replaced by a tombstone here yet.
+        && record.IsDeleted == item.Live.IsEmpty;
 
     private bool Agrees(ReapStage stage, ReapItem item, Instant now)
     {
@@ -98,6 +120,7 @@ internal sealed class ReplicaReaping
             case ReapStage.Guard:
                 if (_guards.TryGetValue(item.Key, out var other) && other.Item.Versions != item.Versions) ChangeRunId();
                 _guards[item.Key] = new Guard(item, now + GuardLifetime);
+                _guardsExpireAt = Instant.Min(_guardsExpireAt, now + GuardLifetime);
                 return HoldsNothingElse(item);
             case ReapStage.Verify:
                 return _guards.TryGetValue(item.Key, out var guard) && guard.Item.Versions == item.Versions
@@ -110,17 +133,19 @@ internal sealed class ReplicaReaping
         }
     }
 
-    private bool Holds(ReapItem item) => MatchingRecord(item) is not null && !_node.Store.Read(_node.Partition, item.Key).Queued;
+    private bool Holds(ReapItem item) => _node.Store.Read(_node.Partition, item.Key) is { Queued: false } read && Matches(read, item);
 
     // A hint could resurrect an old value, and so could a row left over on a former owner.
     private bool HoldsNothingElse(ReapItem item) => _node.Store.HintsFor(item.Key).Count == 0
-        && (_node.Store.Read(_node.Partition, item.Key).Status == StoreReadStatus.Missing || MatchingRecord(item) is not null);
+        && _node.Store.Read(_node.Partition, item.Key) is var read && (read.Status == StoreReadStatus.Missing || Matches(read, item));
 
     private void ExpireGuards(Instant now)
     {
+        if (now < _guardsExpireAt) return;
         var expired = _guards.Where(guard => guard.Value.ExpiresAt <= now).Select(static guard => guard.Key).ToList();
         foreach (var key in expired) _guards.Remove(key);
         if (expired.Count > 0) ChangeRunId();
+        _guardsExpireAt = _guards.Values.Aggregate(Instant.Never, static (first, guard) => Instant.Min(first, guard.ExpiresAt));
     }
 
     // Dropping a guard changes the run id. Otherwise a late or duplicate request could set the guard again, and the

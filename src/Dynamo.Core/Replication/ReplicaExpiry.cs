@@ -2,8 +2,8 @@ namespace Dynamo.Core;
 
 /// <summary>A replica's rows that have expiring values, ordered by expiry time.</summary>
 /// <remarks>
-/// Only the earliest are tracked, and the partition is rescanned when they run out. Removing a value late only costs
-/// space, because reads never return expired values.
+/// Only the earliest are tracked, and the partition is rescanned when the first of the others is due. Removing a value
+/// late only costs space, because reads never return expired values.
 /// </remarks>
 internal sealed class ReplicaExpiry(NodeSettings settings)
 {
@@ -13,12 +13,16 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
     private readonly SortedSet<(long At, Key Key)> _byExpiry = [];
     private readonly Dictionary<Key, long> _entries = [];
     private Instant _notBefore;
-    private bool _hasOverflowed;
 
-    /// <summary>The time at which <see cref="TakeExpired"/> has keys to return.</summary>
-    public Instant Deadline => _byExpiry.Count == 0
-        ? Instant.Never
-        : Later(_notBefore, new Instant(_byExpiry.Min.At) + settings.MaxClockSkew);
+    // The earliest expiry time of the rows that did not fit in the table.
+    private long _firstUntracked = long.MaxValue;
+
+    /// <summary>The time at which <see cref="TakeExpired"/> has keys to return or a rescan is due.</summary>
+    public Instant Deadline => Math.Min(FirstTracked, _firstUntracked) is var first and not long.MaxValue
+        ? Later(_notBefore, new Instant(first) + settings.MaxClockSkew)
+        : Instant.Never;
+
+    private long FirstTracked => _byExpiry.Count == 0 ? long.MaxValue : _byExpiry.Min.At;
 
     /// <summary>Tracks a row that the replica has written or scanned.</summary>
     public void Track(Key key, Record record)
@@ -32,7 +36,7 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
         var last = _byExpiry.Max;
         _byExpiry.Remove(last);
         _entries.Remove(last.Key);
-        _hasOverflowed = true;
+        _firstUntracked = Math.Min(_firstUntracked, last.At);
     }
 
     /// <summary>Postpones expiry, because the node's clock cannot be trusted.</summary>
@@ -42,7 +46,7 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
     public List<Key> TakeExpired(Instant now)
     {
         var due = new List<Key>();
-        while (due.Count < PageSize && _byExpiry.Count > 0 && new Instant(_byExpiry.Min.At) + settings.MaxClockSkew <= now)
+        while (due.Count < PageSize && IsDue(FirstTracked, now))
         {
             var (at, key) = _byExpiry.Min;
             _byExpiry.Remove((at, key));
@@ -55,13 +59,16 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
         return due;
     }
 
-    /// <summary>Returns true, once, when the tracked rows have run out and others were left untracked.</summary>
-    public bool MustRescan()
+    /// <summary>Returns true, once, when an untracked row is due and no tracked one is.</summary>
+    public bool MustRescan(Instant now)
     {
-        if (!_hasOverflowed || _byExpiry.Count > 0) return false;
-        _hasOverflowed = false;
+        if (!IsDue(_firstUntracked, now) || IsDue(FirstTracked, now)) return false;
+        _firstUntracked = long.MaxValue;
         return true;
     }
+
+    private bool IsDue(long expiry, Instant now) =>
+        expiry != long.MaxValue && new Instant(expiry) + settings.MaxClockSkew <= now;
 
     private static Instant Later(Instant a, Instant b) => a > b ? a : b;
 }

@@ -166,7 +166,7 @@ internal sealed class ReplicaRows
     private void OnRowScanned(Key key, Record record, Instant now)
     {
         TrackHighestCounters(record.Clock);
-        Reaping.Track(key, record, now);
+        Reaping.TrackScanned(key, record, now);
         Expiry.Track(key, record);
     }
 

@@ -5,10 +5,7 @@ namespace Dynamo.Core;
 /// <summary>A replica's garbage collection: it expires values, and executes the <see cref="Reaper"/>'s requests.</summary>
 internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generation, ReplicaRows rows, PendingWrites writes)
 {
-    // Expiry learns of rows from the tree scan, which anti-entropy triggers soon after startup. Where there are no
-    // exchanges, as on a single node, EnsureScanned triggers it after this delay.
-    private static readonly TimeSpan ScanDelay = TimeSpan.FromMinutes(10);
-    private Instant _scanAt = Instant.Never;
+    private readonly CandidateScan _scan = new(node, rows);
 
     // The ring's digest, or 0 during a change. A reaper in a linked cluster checks it to be sure it knows every node.
     private ulong SettledRingDigest => node.View?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
@@ -41,7 +38,7 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
         }
 
         if (changes.Count > 0) writes.EnqueueWithoutResponse(changes, effects);
-        if (rows.Expiry.MustRescan()) rows.Trees.Renew(now);
+        if (rows.Expiry.MustRescan(now)) rows.Trees.Renew(now);
     }
 
     /// <summary>Handles a message from a reaper or a restoring node, and ignores all others.</summary>
@@ -50,9 +47,7 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
         switch (message)
         {
             case ReapCandidates candidates when from == node.Self:
-                EnsureScanned(now);
-                effects.Send(from, rows.Reaping.Candidates(candidates, node.View, now));
-                if (rows.Reaping.MustRescan()) rows.Trees.Renew(now);
+                effects.Send(from, Candidates(candidates, now, effects));
                 break;
             case ReapRemove remove:
                 Reap(from, remove, now, effects);
@@ -77,13 +72,17 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
 
     private ReapMark ReadMark() => ReapMark.Of(node.Store, node.Partition);
 
-    private void EnsureScanned(Instant now)
+    private ReapCandidatesReply Candidates(ReapCandidates request, Instant now, Effects effects)
     {
-        if (rows.Trees.HasScanned || node.View is null or { FormatLevel: < Expiry.Level }) return;
-        if (_scanAt == Instant.Never) _scanAt = now + ScanDelay;
-        if (now < _scanAt || rows.Trees.IsBuilding) return;
-        _scanAt = now + ScanDelay;
-        rows.Trees.Renew(now);
+        if (request.IsScan)
+        {
+            _scan.ReadPage(now, effects);
+            return new ReapCandidatesReply(request.Id, request.Partition, []) { NeedsScan = _scan.IsRunning };
+        }
+
+        var reply = rows.Reaping.Candidates(request, node.View, now);
+        _scan.StartIfNeeded(now);
+        return reply with { HasMore = reply.HasMore || _scan.HasRowsLeft, NeedsScan = _scan.IsRunning };
     }
 
     // Executes a reaper's Remove stage: removes tombstones and prunes clocks.

@@ -168,11 +168,19 @@ public class ExpiryTests
             expiry.Track(Key.Of("b", $"k{i}"), record);
         }
 
-        var taken = 0;
-        while (expiry.Deadline != Instant.Never) taken += expiry.TakeExpired(new Instant(1_000_000_000)).Count;
+        var now = new Instant(1_000_000_000);
+        Assert.False(expiry.MustRescan(now));
+        var taken = expiry.TakeExpired(now).Count;
+
+        // A value that expires much later takes a free slot, and must not delay the rescan.
+        Assert.True(Record.TryCreate(
+            VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = 1L << 50 }], out var late));
+        expiry.Track(Key.Of("b", "late"), late);
+        while (expiry.TakeExpired(now) is { Count: > 0 } page) taken += page.Count;
         Assert.Equal(10_000, taken);
-        Assert.True(expiry.MustRescan());
-        Assert.False(expiry.MustRescan());
+        Assert.True(expiry.Deadline <= now + TimeSpan.FromSeconds(1));
+        Assert.True(expiry.MustRescan(now));
+        Assert.False(expiry.MustRescan(now));
     }
 
     private static void AssertNothing(VirtualCluster cluster) =>

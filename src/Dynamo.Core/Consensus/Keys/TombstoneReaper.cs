@@ -11,7 +11,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 {
     private const int MaxTracked = 10_000, MaxBatch = 256;
 
-    private readonly Dictionary<Key, Instant> _dueAt = [];
+    private static readonly TimeSpan ExpiryRetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<Key, (Instant At, bool IsTombstone)> _dueAt = [];
     private readonly SortedSet<int> _vetoed = [];
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
@@ -20,9 +22,14 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private Instant _rescanAt = Instant.Never;
     private int _timeouts;
 
+    // Whether expired values are waiting because the node has reached its limit of background rounds.
+    private bool _hasExpiryBacklog;
+
     private bool Reaps => Node.Settings.ReapEvery > TimeSpan.Zero;
 
     private TimeSpan Interval => Reaps ? Node.Settings.ReapEvery : NodeSettings.Standard.ReapEvery;
+
+    private TimeSpan NextAttemptDelay => _hasExpiryBacklog ? ExpiryRetryDelay / Node.BackgroundShare() : Interval;
 
     /// <summary>Notes that a row was written or removed.</summary>
     public void Track(Key key, ConsistentRow row)
@@ -40,7 +47,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         }
         else if (_dueAt.Count < limit || _dueAt.ContainsKey(key))
         {
-            _dueAt[key] = dueAt += Interval * 2 * group.VoterIndex;
+            dueAt += Interval * 2 * group.VoterIndex;
+            _dueAt[key] = (dueAt, isTombstone);
             if (_batch.IsEmpty) WakeBy(dueAt + Interval);
         }
         else
@@ -79,6 +87,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         {
             RescanIfOverflowed();
             WakeAt(Instant.Min(nextDue, _rescanAt > Node.Now ? _rescanAt : Instant.Never) + Interval);
+            if (_hasExpiryBacklog) WakeAfter(Node.Jitter(NextAttemptDelay));
             return;
         }
 
@@ -104,8 +113,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
             Node.Effects.Observe(new Observation.Reaped(agreed.Length));
         }
 
-        // A full batch suggests that more tombstones are due.
-        WakeAfter(agreed.Length == MaxBatch ? Node.Settings.SyncPause : Interval);
+        // A full batch suggests that more tombstones are due. Its vetoed keys have been postponed already.
+        var hasBacklog = batch.Length == MaxBatch && !agreed.IsEmpty;
+        WakeAfter(hasBacklog ? Node.Settings.SyncPause / Node.BackgroundShare() : NextAttemptDelay);
         for (var i = 0; i < batch.Length; i++)
             if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
     }
@@ -115,10 +125,10 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     {
         var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
         var mayReap = group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
-        nextDue = Instant.Never;
+        (nextDue, _hasExpiryBacklog) = (Instant.Never, false);
         if (!Node.ReachesMajority(group.Configuration)) return [];
 
-        foreach (var (key, dueAt) in _dueAt.ToArray())
+        foreach (var (key, (dueAt, isTombstone)) in _dueAt.ToArray())
         {
             if (dueAt > now || batch.Count == MaxBatch)
             {
@@ -126,10 +136,16 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
                 continue;
             }
 
+            if (!isTombstone && !Node.MayStartBackgroundRound)
+            {
+                _hasExpiryBacklog = true;
+                continue;
+            }
+
             var read = group.Rows.Read(key, out _, mayOmitValue: true);
             if (!group.IsServing) return [];
 
-            _dueAt[key] = now + Interval;
+            _dueAt[key] = (now + Interval, isTombstone);
             if (read is { } row && (row.Accepted.IsNone || row.Record.IsDeleted))
             {
                 if (!row.Exists) _dueAt.Remove(key);

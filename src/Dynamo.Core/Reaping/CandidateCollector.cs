@@ -1,0 +1,88 @@
+namespace Dynamo.Core;
+
+/// <summary>The buckets that a reaper is currently responsible for.</summary>
+internal enum ReapScope
+{
+    /// <summary>None, because reaping is suspended or left to a linked cluster.</summary>
+    None,
+
+    /// <summary>Only the buckets that are not replicated to the linked cluster.</summary>
+    Unreplicated,
+
+    /// <summary>All buckets.</summary>
+    All,
+}
+
+/// <summary>The first phase of a <see cref="Reaper"/> round, which fills a batch from the local replicas.</summary>
+/// <remarks>
+/// The replicas are queried one at a time, each for the room that is left in the batch, so that no row is read in vain.
+/// A round starts after the partition at which the previous one stopped.
+/// </remarks>
+internal sealed class CandidateCollector(Func<RequestId> nextId)
+{
+    private NodeId _self;
+    private List<PartitionId> _partitions = [];
+    private List<ReapCandidatesReply> _collected = [];
+    private RequestId? _pending;
+    private int _next;
+    private int _keysLeft;
+    private int _partitionsLeft;
+
+    /// <summary>The scope of the latest round.</summary>
+    public ReapScope Scope { get; private set; }
+
+    /// <summary>Whether the latest round may have left candidates behind.</summary>
+    public bool HasMore { get; private set; }
+
+    /// <summary>Abandons the current round, and selects the partitions whose first owner is this node.</summary>
+    public void OnRing(ClusterView view)
+    {
+        Finish();
+        (_self, _next, _partitions) = (view.Self, 0, []);
+        for (var p = 0; p < view.Ring.PartitionCount; p++)
+            if (view.Ring.OwnerOf(new PartitionId(p)) == view.Self) _partitions.Add(new PartitionId(p));
+    }
+
+    /// <summary>Starts a round, unless there is nothing to query.</summary>
+    public void Start(ReapScope scope, int maxKeys, int maxPartitions, Effects effects)
+    {
+        (Scope, HasMore) = (scope, false);
+        (_keysLeft, _partitionsLeft) = (maxKeys, Math.Min(maxPartitions, _partitions.Count));
+        if (scope != ReapScope.None && _partitionsLeft > 0) QueryNext(effects);
+    }
+
+    /// <summary>Returns whether a response is the one that the round is waiting for.</summary>
+    public bool Awaits(ReapCandidatesReply reply) => reply.Id == _pending;
+
+    /// <summary>Adds the awaited response and queries the next replica. Returns false if the round is complete.</summary>
+    public bool Continue(ReapCandidatesReply reply, Effects effects)
+    {
+        if (!reply.Items.IsEmpty) _collected.Add(reply);
+        _keysLeft -= reply.Items.Length;
+        HasMore |= reply.HasMore || _keysLeft <= 0;
+        if (_keysLeft <= 0 || _partitionsLeft == 0) return false;
+        QueryNext(effects);
+        return true;
+    }
+
+    /// <summary>Ends the round, and returns its responses that have candidates.</summary>
+    public List<ReapCandidatesReply> Finish()
+    {
+        var collected = _collected;
+        (_collected, _pending) = ([], null);
+        return collected;
+    }
+
+    private void QueryNext(Effects effects)
+    {
+        var request = new ReapCandidates(nextId(), _partitions[_next])
+        {
+            Limit = _keysLeft,
+            IsUnreplicatedOnly = Scope == ReapScope.Unreplicated,
+        };
+        _pending = request.Id;
+        _next = (_next + 1) % _partitions.Count;
+        _partitionsLeft--;
+        effects.Send(_self, request);
+    }
+}
