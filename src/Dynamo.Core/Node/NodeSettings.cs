@@ -92,8 +92,8 @@ public sealed record NodeSettings
     /// <remarks>The delay saves work, and is not needed for safety.</remarks>
     public TimeSpan ReapAfter { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Keys reaped at a time (a quarter while serving clients), 1..10,000; 5,000 by default.</summary>
-    public int ReapBatch { get; init; } = 5_000;
+    /// <summary>Keys reaped at a time (a quarter while serving clients), 1..10,000; 10,000 by default.</summary>
+    public int ReapBatch { get; init; } = 10_000;
 
     /// <summary>The minimum interval between advances of a node's fence, 10 ms..1 min; 1 s by default.</summary>
     public TimeSpan FenceEvery { get; init; } = TimeSpan.FromSeconds(1);

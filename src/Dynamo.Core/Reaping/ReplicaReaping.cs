@@ -78,7 +78,9 @@ internal sealed class ReplicaReaping
         // Resume after the cursor and wrap around, so that keys that are vetoed do not starve the others.
         var start = _cursor is { } cursor ? Math.Max(0, due.FindIndex(key => key.CompareTo(cursor) > 0)) : 0;
         var items = ImmutableArray.CreateBuilder<ReapItem>();
-        var (limit, visited, bytes) = (Math.Min(request.Limit, _node.Settings.ReapBatch), 0, 0);
+        // Offer at most half of the table, so that a scan can refill one half while the other is reaped.
+        var limit = Math.Min(Math.Min(request.Limit, _node.Settings.ReapBatch), MaxCandidates / 2);
+        var (visited, bytes) = (0, 0);
         for (; visited < due.Count && items.Count < limit && bytes < MaxKeyBytes; visited++)
         {
             var key = _cursor = due[(start + visited) % due.Count];

@@ -32,7 +32,7 @@ public class ReapingRateTests
     public void A_veto_in_every_batch_does_not_slow_down_the_other_keys()
     {
         var cluster = new VirtualCluster(3, settings: Scaled);
-        Delete(cluster, Keys().Take(200_000 / Scale));
+        Delete(cluster, Keys().Take(400_000 / Scale));
         var (vetoes, replies) = (0, new Queue<(NodeId From, NodeId To, Message Message)>());
         cluster.Wire = (from, to, message) =>
         {
@@ -90,9 +90,9 @@ public class ReapingRateTests
     }
 
     [Theory]
-    [InlineData(1, 5_000)]
-    [InlineData(BackgroundPace.WhileAsked, 1_250)]
-    [InlineData(BackgroundPace.Floor, 250)]
+    [InlineData(1, 10_000)]
+    [InlineData(BackgroundPace.WhileAsked, 2_500)]
+    [InlineData(BackgroundPace.Floor, 500)]
     public void A_round_requests_no_more_keys_than_the_background_share_allows(double share, int keys)
     {
         var cluster = new VirtualCluster(1);
