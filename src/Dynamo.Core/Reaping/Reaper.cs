@@ -24,8 +24,6 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Reaper : INodeMachine
 {
-    // Bounds the cost of an idle round on a very large ring. A round that continues a backlog is not limited.
-    private const int MaxPartitionsPerIdleRound = 1_024;
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly string _clusterId;
@@ -112,7 +110,7 @@ public sealed class Reaper : INodeMachine
     {
         _nextRound = now + _settings.ReapEvery;
         var maxKeys = Math.Max(1, (int)(_settings.ReapBatch * _share()));
-        _collector.Start(CurrentScope(), maxKeys, _hasBacklog ? int.MaxValue : MaxPartitionsPerIdleRound, effects);
+        _collector.Start(CurrentScope(), maxKeys, _hasBacklog, effects);
         _hasBacklog = false;
     }
 

@@ -90,7 +90,9 @@ internal sealed class ReplicaReaping
             else if (!read.Queued) items.Add(Item(key, view.PropertiesOf(key.Bucket).NVal, record));
         }
 
-        return new ReapCandidatesReply(request.Id, request.Partition, items.DrainToImmutable()) { HasMore = visited < due.Count };
+        var hasMore = visited < due.Count;
+        if (!hasMore) _cursor = null;
+        return new ReapCandidatesReply(request.Id, request.Partition, items.DrainToImmutable()) { HasMore = hasMore };
     }
 
     /// <summary>Returns the response to any stage except Remove.</summary>

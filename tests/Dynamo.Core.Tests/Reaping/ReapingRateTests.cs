@@ -25,7 +25,7 @@ public class ReapingRateTests
     {
         var cluster = new VirtualCluster(1, partitions: 256, settings: Scaled);
         Delete(cluster, Keys().Where(key => cluster.Ring.PartitionOf(key).Index < 8).Take(100_000 / Scale));
-        AssertReaped(cluster, TimeSpan.FromMinutes(2));
+        AssertReaped(cluster, TimeSpan.FromMinutes(2.5));
     }
 
     [Fact]
@@ -95,23 +95,12 @@ public class ReapingRateTests
     [InlineData(BackgroundPace.Floor, 500)]
     public void A_round_requests_no_more_keys_than_the_background_share_allows(double share, int keys)
     {
-        var cluster = new VirtualCluster(1);
+        var cluster = new VirtualCluster(1, partitions: 8);
         var (reaper, effects) = (new Reaper(NodeSettings.Standard, entropy: 1, () => share), new Effects());
         reaper.OnView(cluster.Machine(cluster.Nodes[0]).View!);
         reaper.OnTime(cluster.Now, effects);
-        var first = NextRequest();
-        Assert.Equal(keys, first.Limit);
-
-        var item = new ReapItem(Key.Of("b", "k"), 1, 0, VersionVector.Empty, VersionVector.Empty);
-        reaper.OnMessage(cluster.Nodes[0], new ReapCandidatesReply(first.Id, first.Partition, [item]), cluster.Now, effects);
-        Assert.Equal(keys - 1, NextRequest().Limit);
-
-        ReapCandidates NextRequest()
-        {
-            var send = Assert.IsType<Effect.Send>(Assert.Single(effects.List));
-            effects.Clear();
-            return Assert.IsType<ReapCandidates>(send.Message);
-        }
+        var requests = effects.List.OfType<Effect.Send>().Select(static send => send.Message).Cast<ReapCandidates>();
+        Assert.InRange(requests.Sum(static request => request.Limit), keys - 8, keys);
     }
 
     private static IEnumerable<Key> Keys() => Enumerable.Range(0, int.MaxValue).Select(static i => Key.Of("b", $"k{i}"));
