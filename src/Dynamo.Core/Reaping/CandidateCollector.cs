@@ -65,7 +65,7 @@ internal sealed class CandidateCollector(Func<RequestId> nextId)
     /// <summary>Returns whether the round is waiting for a response.</summary>
     public bool Awaits(ReapCandidatesReply reply) => _pending.Contains(reply.Id.Value);
 
-    /// <summary>Adds an awaited response and queries the next replica. Returns false if the round is complete.</summary>
+    /// <summary>Adds an awaited response and queries the next replica. Returns false if the round is over.</summary>
     public bool Continue(ReapCandidatesReply reply, Effects effects)
     {
         _pending.Remove(reply.Id.Value);

@@ -138,7 +138,8 @@ public sealed class Reaper : INodeMachine
         if (!_view!.Clock.IsTrusted || !AreAllMembersAvailable()) return ReapScope.None;
         // Of two linked clusters, the one with the lower id reaps for both.
         if (_view.Rings?.AnyLink is not { } link) return ReapScope.All;
-        if (_view.RemoteCluster is { IsStable: true, Error: null } && string.CompareOrdinal(_clusterId, link.ClusterId) < 0)
+        if (_view.RemoteCluster is { IsStable: true, Error: null }
+            && string.CompareOrdinal(_clusterId, link.ClusterId) < 0)
             return ReapScope.All;
         return _view.Buckets.HasUnreplicatedBuckets ? ReapScope.Unreplicated : ReapScope.None;
     }

@@ -49,7 +49,7 @@ internal sealed class ReplicaReaping
         else (HasOverflowed, _untrackedSince) = (true, now);
     }
 
-    /// <summary>Tracks a row that a scan has found, without restarting its <see cref="NodeSettings.ReapAfter"/>.</summary>
+    /// <summary>Tracks a scanned row, without restarting its <see cref="NodeSettings.ReapAfter"/>.</summary>
     public void TrackScanned(Key key, Record record, Instant now)
     {
         _untrackedSince ??= now;
@@ -72,7 +72,8 @@ internal sealed class ReplicaReaping
         if (view is null) return new ReapCandidatesReply(request.Id, request.Partition, []);
         var due = new List<Key>();
         foreach (var (key, since) in _candidates)
-            if (now >= since + _node.Settings.ReapAfter && !(request.IsUnreplicatedOnly && view.PropertiesOf(key.Bucket).Replicate))
+            if (now >= since + _node.Settings.ReapAfter
+                && !(request.IsUnreplicatedOnly && view.PropertiesOf(key.Bucket).Replicate))
                 due.Add(key);
 
         // Resume after the cursor and wrap around, so that keys that are vetoed do not starve the others.
@@ -137,11 +138,13 @@ internal sealed class ReplicaReaping
         }
     }
 
-    private bool Holds(ReapItem item) => _node.Store.Read(_node.Partition, item.Key) is { Queued: false } read && Matches(read, item);
+    private bool Holds(ReapItem item) =>
+        _node.Store.Read(_node.Partition, item.Key) is { Queued: false } read && Matches(read, item);
 
     // A hint could resurrect an old value, and so could a row left over on a former owner.
     private bool HoldsNothingElse(ReapItem item) => _node.Store.HintsFor(item.Key).Count == 0
-        && _node.Store.Read(_node.Partition, item.Key) is var read && (read.Status == StoreReadStatus.Missing || Matches(read, item));
+        && _node.Store.Read(_node.Partition, item.Key) is var read
+        && (read.Status == StoreReadStatus.Missing || Matches(read, item));
 
     private void ExpireGuards(Instant now)
     {
@@ -149,7 +152,8 @@ internal sealed class ReplicaReaping
         var expired = _guards.Where(guard => guard.Value.ExpiresAt <= now).Select(static guard => guard.Key).ToList();
         foreach (var key in expired) _guards.Remove(key);
         if (expired.Count > 0) ChangeRunId();
-        _guardsExpireAt = _guards.Values.Aggregate(Instant.Never, static (first, guard) => Instant.Min(first, guard.ExpiresAt));
+        _guardsExpireAt = _guards.Values
+            .Aggregate(Instant.Never, static (first, guard) => Instant.Min(first, guard.ExpiresAt));
     }
 
     // Dropping a guard changes the run id. Otherwise a late or duplicate request could set the guard again, and the

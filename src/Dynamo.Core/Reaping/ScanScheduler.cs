@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The part of a <see cref="Reaper"/> that paces the replicas' <see cref="CandidateScan"/>s.</summary>
-/// <remarks>A node reads one page at a time, however many partitions need a scan, and the partitions take turns.</remarks>
+/// <remarks>A node reads one page at a time, and the partitions that need a scan take turns.</remarks>
 internal sealed class ScanScheduler(Func<RequestId> nextId, Func<double> share)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5), Timeout = TimeSpan.FromSeconds(1);

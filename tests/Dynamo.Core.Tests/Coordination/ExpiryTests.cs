@@ -174,7 +174,8 @@ public class ExpiryTests
 
         // A value that expires much later takes a free slot, and must not delay the rescan.
         Assert.True(Record.TryCreate(
-            VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = 1L << 50 }], out var late));
+            VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = 1L << 50 }],
+            out var late));
         expiry.Track(Key.Of("b", "late"), late);
         while (expiry.TakeExpired(now) is { Count: > 0 } page) taken += page.Count;
         Assert.Equal(10_000, taken);

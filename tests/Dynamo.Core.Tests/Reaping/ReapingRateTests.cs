@@ -2,13 +2,14 @@ using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Reaping;
 
-/// <summary>An idle cluster clears a backlog of tombstones within five minutes, including the reap-after delay.</summary>
+/// <summary>An idle cluster clears a backlog of tombstones within five minutes, including reap-after.</summary>
 public class ReapingRateTests
 {
     // The number of keys and the batch size are divided by this. All intervals keep their defaults.
     private const int Scale = 100;
     private static readonly TimeSpan Target = TimeSpan.FromMinutes(5);
-    private static readonly NodeSettings Scaled = NodeSettings.Standard with { ReapBatch = NodeSettings.Standard.ReapBatch / Scale };
+    private static readonly NodeSettings Scaled =
+        NodeSettings.Standard with { ReapBatch = NodeSettings.Standard.ReapBatch / Scale };
 
     [Theory]
     [InlineData(1)]
@@ -36,7 +37,8 @@ public class ReapingRateTests
         var (vetoes, replies) = (0, new Queue<(NodeId From, NodeId To, Message Message)>());
         cluster.Wire = (from, to, message) =>
         {
-            if (message is not ReapAsk { Stage: ReapStage.Idle, Items.Length: > 4 } ask || Tombstones(cluster) < 200) return true;
+            if (message is not ReapAsk { Stage: ReapStage.Idle, Items.Length: > 4 } ask || Tombstones(cluster) < 200)
+                return true;
             vetoes++;
             replies.Enqueue((to, from, new ReapReply(ask.Id, 0, 0, [0])));
             return false;
@@ -66,7 +68,8 @@ public class ReapingRateTests
         var tombstone = cluster.Store(node).Read(partition, first).Stored!;
         cluster.Stop(node);
         var keys = Keys().Where(key => cluster.Ring.PartitionOf(key) == partition).Take(tombstones + live);
-        cluster.PutBack(node, [.. keys.Select((key, i) => new StoreChange.PutRecord(partition, key, i < live ? value : tombstone))]);
+        cluster.PutBack(node, [.. keys.Select((key, i) =>
+            new StoreChange.PutRecord(partition, key, i < live ? value : tombstone))]);
         cluster.Start(node);
         AssertReaped(cluster, TimeSpan.FromMinutes(3));
         Assert.Equal(live, cluster.Store(node).Counts().Records);
@@ -78,12 +81,14 @@ public class ReapingRateTests
         var settings = NodeSettings.Standard with { ReapEvery = TimeSpan.FromMinutes(1) };
         var cluster = new VirtualCluster(1, partitions: 8, settings: settings);
         var node = cluster.Nodes[0];
-        cluster.SetProperties(node, TypedBucket.OfType(ConsistentCluster.Type), new BucketProperties { Consistent = true, NVal = 1 });
+        var properties = new BucketProperties { Consistent = true, NVal = 1 };
+        cluster.SetProperties(node, TypedBucket.OfType(ConsistentCluster.Type), properties);
         cluster.Run(TimeSpan.FromSeconds(30));
         var keys = Enumerable.Range(0, int.MaxValue).Select(static i => ConsistentCluster.KeyOf($"k{i}"))
             .Where(key => cluster.Ring.PartitionOf(key).Index == 0).Take(1_500);
+        var ttl = TimeSpan.FromSeconds(1);
         foreach (var key in keys)
-            Assert.IsType<Stored>(cluster.Execute(node, ConsistentCluster.Write("v", key: key, ttl: TimeSpan.FromSeconds(1))));
+            Assert.IsType<Stored>(cluster.Execute(node, ConsistentCluster.Write("v", key: key, ttl: ttl)));
         Assert.True(cluster.Store(node).Counts().Records > 0);
         cluster.Run(TimeSpan.FromMinutes(5));
         Assert.Equal(0, cluster.Store(node).Counts().Records);
@@ -103,7 +108,8 @@ public class ReapingRateTests
         Assert.InRange(requests.Sum(static request => request.Limit), keys - 8, keys);
     }
 
-    private static IEnumerable<Key> Keys() => Enumerable.Range(0, int.MaxValue).Select(static i => Key.Of("b", $"k{i}"));
+    private static IEnumerable<Key> Keys() =>
+        Enumerable.Range(0, int.MaxValue).Select(static i => Key.Of("b", $"k{i}"));
 
     private static void Delete(VirtualCluster cluster, IEnumerable<Key> keys)
     {
@@ -114,7 +120,8 @@ public class ReapingRateTests
         }
     }
 
-    private static long Tombstones(VirtualCluster cluster) => cluster.Nodes.Max(node => cluster.Store(node).Counts().Tombstones);
+    private static long Tombstones(VirtualCluster cluster) =>
+        cluster.Nodes.Max(node => cluster.Store(node).Counts().Tombstones);
 
     private static void AssertReaped(VirtualCluster cluster, TimeSpan limit)
     {
