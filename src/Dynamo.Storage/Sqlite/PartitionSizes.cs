@@ -11,8 +11,8 @@ namespace Dynamo.Storage;
 internal sealed class PartitionSizes
 {
     private readonly Lock _lock = new();
-    private readonly SortedDictionary<PartitionId, PartitionSize> _sizes = [];
-    private readonly SortedSet<PartitionId> _unsaved = [];
+    private readonly Dictionary<PartitionId, PartitionSize> _sizes = [];
+    private readonly HashSet<PartitionId> _unsaved = [];
 
     /// <summary>Loads and scales the saved sizes, or computes them if none were saved.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
@@ -58,7 +58,7 @@ internal sealed class PartitionSizes
         lock (_lock)
         {
             List<KeyValuePair<PartitionId, PartitionSize>> taken =
-                [.. _unsaved.Select(partition => KeyValuePair.Create(partition, _sizes.GetValueOrDefault(partition)))];
+                [.. _unsaved.Order().Select(partition => KeyValuePair.Create(partition, _sizes.GetValueOrDefault(partition)))];
             _unsaved.Clear();
             return taken;
         }

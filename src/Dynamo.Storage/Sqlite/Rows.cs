@@ -171,7 +171,7 @@ internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, Row
     public static PackedRow Of(StoredRecord stored, RowKind kind) => new(RecordCodec.ToBytes(stored.Record), stored.Generation, stored.Floor, kind);
 
     /// <summary>Packs a record, and returns its index terms.</summary>
-    public static PackedRow Of(StoredRecord stored, out IReadOnlyList<IndexedTerm> terms, WireWriter? scratch = null)
+    public static PackedRow Of(StoredRecord stored, out IReadOnlyList<IndexedTerm> terms, WireWriter scratch)
     {
         var body = RecordCodec.ToBytes(stored.Record, scratch);
         terms = IndexRows.TermsOf(body);

@@ -15,7 +15,7 @@ internal sealed class Memtable
     private const int RecordsPerLock = 32;
 
     private readonly Lock _lock = new();
-    private readonly SortedDictionary<PartitionId, SortedKeyTable<Entry>> _partitions = [];
+    private readonly Dictionary<PartitionId, SortedKeyTable<Entry>> _partitions = [];
     private readonly MemoryIndex _index = new();
     private readonly List<Snapshot> _snapshots = [];
 
@@ -25,11 +25,11 @@ internal sealed class Memtable
     /// <summary>Returns the entries in key order after a row, or all for null. For the writer thread.</summary>
     public IEnumerable<(RecordRow Id, LoggedRow Row)> After(RecordRow? after)
     {
-        foreach (var (partition, table) in _partitions)
+        var first = after?.Partition.Index ?? int.MinValue;
+        foreach (var partition in _partitions.Keys.Where(partition => partition.Index >= first).Order())
         {
-            var order = after is { } start ? partition.CompareTo(start.Partition) : 1;
-            if (order < 0) continue;
-            foreach (var (key, entry) in table.In(new KeyRange(null, order == 0 ? after?.Key : null)))
+            var range = new KeyRange(null, partition.Index == first ? after?.Key : null);
+            foreach (var (key, entry) in _partitions[partition].In(range))
                 yield return (new RecordRow(partition, key), entry.Row);
         }
     }

@@ -28,6 +28,7 @@ internal sealed class RedoLog : IDisposable
     private readonly Memtable _memtable;
     private readonly RedoFile?[] _files = new RedoFile?[RedoFile.Count];
     private readonly RedoFrame _frame = new();
+    private readonly WireWriter _scratch = new(4096);
     private readonly CountChanges _counts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _cached = [];
     private readonly List<(RecordRow Id, PackedRow Row, int Offset, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
@@ -233,7 +234,7 @@ internal sealed class RedoLog : IDisposable
         foreach (var put in changes.Cast<StoreChange.PutRecord>())
         {
             var id = new RecordRow(put.Partition, put.Key);
-            var row = PackedRow.Of(put.Stored, out var terms);
+            var row = PackedRow.Of(put.Stored, out var terms, _scratch);
             _counts.Replace(id, _memtable.Find(id)?.Size ?? _cache.Peek(id)?.Size ?? connection.SizeOf(id), row.Size);
             _appended.Add((id, row, _frame.Add(id, row), terms));
             _cached.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
