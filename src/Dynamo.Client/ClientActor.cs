@@ -16,7 +16,6 @@ internal sealed partial class ClientActor : UntypedActor
     /// <summary>The source name of the client's log messages.</summary>
     public const string LogSource = "dynamo.client";
 
-    private const int MaxTransferBytes = 64 << 20;
     private const long MaxReassemblyBytes = 256L << 20;
     private const int MaxWarnings = 16;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
@@ -37,7 +36,8 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly Dictionary<Address, NodeId> _nodesByAddress = [];
     private readonly List<(NodeId Node, NodeOutbox Outbox)> _outboxesToFlush = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
-    private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
+    private readonly ChunkAssembler<IActorRef> _assembler =
+        new(ClientWireFormat.MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly SortedSet<string> _loggedWarnings = new(StringComparer.Ordinal);
     private readonly LocalNodeChannel? _localChannel;
     private readonly Action _flush;
@@ -132,7 +132,7 @@ internal sealed partial class ClientActor : UntypedActor
                 _router.Request(request.Request, request.Caller, now, _effects, left: request.Remaining);
                 break;
             case ClientReplies replies:
-                OnReplies(replies.Bytes.Span, now);
+                OnReplies(replies.Bytes, now);
                 break;
             case ClientChunk chunk:
                 var error = _assembler.Add(Sender, chunk.Bytes.Span, now, out var whole);
@@ -168,9 +168,9 @@ internal sealed partial class ClientActor : UntypedActor
         ExecuteEffects();
     }
 
-    private void OnReplies(ReadOnlySpan<byte> bytes, Instant now)
+    private void OnReplies(ReadOnlyMemory<byte> bytes, Instant now)
     {
-        var isValid = ClientCodec.TryRead(
+        var isValid = ClientCodec.TryReadOwn(
             bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out var ringVersion, out var error);
         if (!isValid) WarnRejected("a batch of responses", error);
         var from = SendingNode();

@@ -15,12 +15,13 @@ internal sealed record ClientOutcome(IActorRef Client, ulong Correlation, Outcom
 /// </remarks>
 internal sealed class ClientGateway : UntypedActor, IWithTimers
 {
-    private const int MaxTransferBytes = 64 << 20, MaxSpareBatches = 8;
+    private const int MaxSpareBatches = 8;
     private const long MaxReassemblyBytes = 256L << 20;
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
     private readonly NodeWiring _wiring;
     private readonly RejectionLog _rejections;
-    private readonly ChunkAssembler<IActorRef> _assembler = new(MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
+    private readonly ChunkAssembler<IActorRef> _assembler =
+        new(ClientWireFormat.MaxTransferBytes, MaxReassemblyBytes, ChunkTimeout);
     private readonly Dictionary<IActorRef, Batch> _batches = [];
     private readonly Stack<Batch> _spareBatches = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);

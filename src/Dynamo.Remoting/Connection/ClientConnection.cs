@@ -50,6 +50,9 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
     /// <summary>The endpoint that was dialled. Set on the client side only.</summary>
     public EndpointState? Endpoint { get; init; }
 
+    /// <summary>Turns chunks into <see cref="ClientReplies"/> as they are read. Set on the client side only.</summary>
+    public ResponseAssembler? Assembler { private get; init; }
+
     /// <summary>The remote node, once it has sent the ring. Set on the client side only.</summary>
     public NodeId Node { get; set; }
 
@@ -112,7 +115,10 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
         {
             if (frame.IsEmpty || !_acceptedKinds.Contains((char)frame[0], StringComparison.Ordinal))
                 throw new InvalidDataException("Received an unexpected kind of message.");
-            to.Tell(_serializer.FromBinary(Copy.Of(frame[1..]), ((char)frame[0]).ToString()), this);
+            if (Assembler is null || frame[0] != ClientSerializer.Chunk[0])
+                to.Tell(_serializer.FromBinary(Copy.Of(frame[1..]), ((char)frame[0]).ToString()), this);
+            else if (Assembler.Add(frame[1..]) is { } response)
+                to.Tell(new ClientReplies(response), this);
         }
     }
 }
@@ -137,6 +143,9 @@ internal static class ClientWireFormat
 
     /// <summary>The largest frame that a client accepts. A large cluster's ring is larger than a chunk.</summary>
     public const int MaxBytesToClient = 1024 * 1024;
+
+    /// <summary>The largest batch that may be sent in chunks.</summary>
+    public const int MaxTransferBytes = 64 << 20;
 
     /// <summary>The client's handshake.</summary>
     public static ReadOnlySpan<byte> Handshake => "DYNL\u0002\r\n"u8;

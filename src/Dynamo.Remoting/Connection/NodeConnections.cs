@@ -131,6 +131,7 @@ internal sealed class NodeConnections
                 MaxPendingBytes)
             {
                 Endpoint = endpoint,
+                Assembler = new ResponseAssembler(ClientWireFormat.MaxTransferBytes),
             };
             _connections.TryAdd(connection, 0);
             if (_isClosed) connection.Dispose();

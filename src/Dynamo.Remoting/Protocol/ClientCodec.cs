@@ -93,8 +93,25 @@ public static class ClientCodec
         ReadOnlySpan<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
         out string error)
     {
-        outcomes = [];
         var reader = new WireReader(bytes);
+        return TryRead(ref reader, out outcomes, out ringVersion, out error);
+    }
+
+    /// <summary>Attempts to read a batch of outcomes without copying a value that makes up most of it.</summary>
+    /// <remarks>That value references <paramref name="bytes"/>, which must not be modified afterwards.</remarks>
+    internal static bool TryReadOwn(
+        ReadOnlyMemory<byte> bytes, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
+        out string error)
+    {
+        var reader = WireReader.Of(bytes);
+        return TryRead(ref reader, out outcomes, out ringVersion, out error);
+    }
+
+    private static bool TryRead(
+        ref WireReader reader, out List<(ulong Correlation, Outcome Outcome)> outcomes, out ulong ringVersion,
+        out string error)
+    {
+        outcomes = [];
         ReadVersion(ref reader);
         ringVersion = reader.Number();
         var count = reader.Count(MaxEntries);

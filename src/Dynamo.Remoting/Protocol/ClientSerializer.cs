@@ -18,7 +18,10 @@ public sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWit
     /// <summary>The additional manifests that nodes of linked clusters exchange.</summary>
     internal const string RemoteClusterKinds = RemoteCluster + RemoteClusterChunk;
 
-    private const string Requests = "q", Replies = "a", Chunk = "k", Ring = "r", Snapshot = "s", SnapshotWithSender = "t",
+    /// <summary>The manifest of <see cref="ClientChunk"/>.</summary>
+    internal const string Chunk = "k";
+
+    private const string Requests = "q", Replies = "a", Ring = "r", Snapshot = "s", SnapshotWithSender = "t",
         RemoteCluster = "l", RemoteClusterChunk = "p";
 
     public override int Identifier => ClientProtocol.SerializerId;
