@@ -11,7 +11,10 @@ public sealed class FrameOrderTests
         for (byte i = 10; i < 13; i++) Assert.True(sender.WriteLowPriority([1], [i]));
         for (byte i = 0; i < 3; i++) Assert.True(sender.Write([2], [i]));
         Assert.Equal([[1, 10]], slow.Take());
-        Assert.Equal([[2, 0], [2, 1], [2, 2], [1, 11]], slow.Take());
+        Assert.Equal([[2, 0], [2, 1], [2, 2]], slow.Take());
+        Assert.True(sender.Write([2], [4]));
+        Assert.Equal([[1, 11]], slow.Take());
+        Assert.Equal([[2, 4]], slow.Take());
         Assert.Equal([[1, 12]], slow.Take());
         Assert.Empty(slow.Take());
         Assert.True(sender.Write([2], [3]));
@@ -28,12 +31,43 @@ public sealed class FrameOrderTests
         Assert.True(sender.WriteLowPriority([1], value));
         Assert.True(sender.WriteLowPriority([3], value));
         Assert.True(sender.Write([2], [0]));
-        var (first, second) = (slow.TakeBytes(), slow.TakeBytes());
-        Assert.Equal([.. BitConverter.GetBytes(100_001), 1], first);
-        Assert.Equal(value, second);
-        Assert.Equal([.. BitConverter.GetBytes(2), 2, 0, .. BitConverter.GetBytes(100_001), 3], slow.TakeBytes());
-        Assert.Equal(value, slow.TakeBytes());
+        Assert.Equal([.. BitConverter.GetBytes(100_001), 1, .. value], slow.TakeBytes());
+        Assert.Equal([[2, 0]], slow.Take());
+        Assert.Equal([.. BitConverter.GetBytes(100_001), 3, .. value], slow.TakeBytes());
         Assert.Empty(slow.TakeBytes());
+    }
+
+    [Fact]
+    public void Consecutive_chunks_share_a_write_until_the_connection_is_congested()
+    {
+        using var slow = new SlowStream();
+        using var sender = new FrameSender(slow, 1 << 20, static () => Assert.Fail("The connection failed."));
+        for (byte i = 0; i < 3; i++) Assert.True(sender.WriteLowPriority([1], [i], hasMore: i < 2));
+        for (byte i = 0; i < 2; i++) Assert.True(sender.WriteLowPriority([2], [i], hasMore: i < 1));
+        Assert.Equal([[1, 0], [1, 1], [1, 2]], slow.Take());
+        Assert.True(sender.Write([3], [0]));
+        Assert.Equal([[2, 0]], slow.Take());
+        Assert.Equal([[3, 0]], slow.Take());
+        Assert.Equal([[2, 1]], slow.Take());
+        Assert.Empty(slow.Take());
+    }
+
+    [Fact]
+    public void A_chunk_that_waits_for_the_next_is_sent_with_other_frames_and_before_closing()
+    {
+        using var slow = new SlowStream();
+        var finished = 0;
+        using var sender = new FrameSender(
+            slow, 1 << 20, static () => Assert.Fail("The connection failed."), () => finished++);
+        Assert.True(sender.WriteLowPriority([1], [0], hasMore: true));
+        Assert.True(sender.Write([2], [0]));
+        Assert.Equal([[2, 0]], slow.Take());
+        Assert.Equal([[1, 0]], slow.Take());
+        Assert.True(sender.WriteLowPriority([1], [1], hasMore: true));
+        sender.Finish();
+        Assert.Equal(0, finished);
+        Assert.Equal([[1, 1]], slow.Take());
+        Assert.Equal(1, finished);
     }
 
     [Fact]

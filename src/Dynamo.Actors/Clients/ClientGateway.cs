@@ -175,6 +175,12 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
             return;
         }
 
+        if (client is ClientConnection connection)
+        {
+            connection.TrySendInChunks(++_lastTransferId, _writer.Written);
+            return;
+        }
+
         foreach (var chunk in Chunks.Split(++_lastTransferId, _writer.WrittenMemory, room: 0))
             client.Tell(new ClientChunk(chunk) { MayBePassed = true }, Self);
     }

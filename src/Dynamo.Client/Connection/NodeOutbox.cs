@@ -47,11 +47,12 @@ internal sealed class NodeOutbox
         writer.Clear();
         ClientCodec.WriteHead(writer, count);
         writer.Raw(entries);
-        var bytes = writer.ToArray();
         if (ActiveEndpoint?.Channel is not { } channel) return false;
-        if (bytes.Length <= Chunks.MaxBytes) return channel.TrySend(new ClientRequests(bytes));
+        if (writer.Length <= Chunks.MaxBytes) return channel.TrySend(new ClientRequests(writer.ToArray()));
+        if (channel is ClientConnection connection)
+            return connection.TrySendInChunks(++_lastTransferId, writer.Written);
         // Split a large batch, reserving no extra header bytes. Smaller messages may overtake its chunks.
-        foreach (var chunk in Chunks.Split(++_lastTransferId, bytes, room: 0))
+        foreach (var chunk in Chunks.Split(++_lastTransferId, writer.WrittenMemory, room: 0))
             if (!channel.TrySend(new ClientChunk(chunk) { MayBePassed = true })) return false;
         return true;
     }

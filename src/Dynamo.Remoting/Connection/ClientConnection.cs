@@ -14,6 +14,8 @@ namespace Dynamo.Client;
 /// </remarks>
 internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposable
 {
+    // The frame's length prefix, the kind, and the chunk's three numbers.
+    private const int MaxChunkHeaderBytes = 30;
     private static long s_lastId;
     private readonly Stream _stream;
     private readonly ExtendedActorSystem _system;
@@ -72,6 +74,31 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
         if (isLowPriority ? _sender.WriteLowPriority(kind, bytes) : _sender.Write(kind, bytes)) return true;
         Dispose();
         return false;
+    }
+
+    /// <summary>Sends a large batch as low-priority <see cref="ClientChunk"/> messages.</summary>
+    /// <remarks>It writes the format of <see cref="Chunks.Split"/>, without allocating an array per chunk.</remarks>
+    /// <param name="transfer">A number that is unique among the sender's transfers.</param>
+    /// <param name="batch">The encoded requests or outcomes.</param>
+    /// <returns>False if the connection is closed.</returns>
+    public bool TrySendInChunks(ulong transfer, ReadOnlySpan<byte> batch)
+    {
+        var header = new WireWriter(MaxChunkHeaderBytes);
+        for (var offset = 0; offset < batch.Length;)
+        {
+            header.Clear();
+            header.Byte((byte)ClientSerializer.Chunk[0]);
+            header.Number(transfer);
+            header.Count(batch.Length);
+            header.Count(offset);
+            var part = batch.Slice(offset, Math.Min(Chunks.MaxBytes - MaxChunkHeaderBytes, batch.Length - offset));
+            offset += part.Length;
+            if (_sender.WriteLowPriority(header.Written, part, hasMore: offset < batch.Length)) continue;
+            Dispose();
+            return false;
+        }
+
+        return true;
     }
 
     /// <summary>Forwards incoming messages to an actor until the connection closes.</summary>

@@ -14,7 +14,7 @@ internal sealed class FrameReader(int maxBytes)
     /// <summary>The size of the length prefix.</summary>
     public const int PrefixBytes = 4;
 
-    private const int MinFreeBytes = 16 * 1024;
+    private const int MinFreeBytes = 16 * 1024, MaxReadAheadBytes = 256 * 1024;
     private byte[] _buffer = new byte[64 * 1024];
     private int _start;
     private int _end;
@@ -25,11 +25,13 @@ internal sealed class FrameReader(int maxBytes)
     /// <summary>Returns the buffer for the next read. Call it before each read.</summary>
     public Memory<byte> GetMemory()
     {
+        // If a read has filled the buffer, more data was probably waiting, and a larger buffer saves system calls.
+        var size = _end == _buffer.Length ? Math.Min(_buffer.Length * 2, MaxReadAheadBytes) : 0;
         if (_start == _end) _start = _end = 0;
-        if (_buffer.Length - _end >= MinFreeBytes) return _buffer.AsMemory(_end);
+        if (_buffer.Length - _end >= MinFreeBytes && size <= _buffer.Length) return _buffer.AsMemory(_end);
         // Move the partial frame to the front, into a larger buffer if its length requires one.
         var unread = _end - _start;
-        var needed = Math.Max(_buffer.Length, (unread >= PrefixBytes ? PrefixBytes + ReadLengthPrefix() : 0) + MinFreeBytes);
+        var needed = Math.Max(size, (unread >= PrefixBytes ? PrefixBytes + ReadLengthPrefix() : 0) + MinFreeBytes);
         var buffer = needed > _buffer.Length ? GC.AllocateUninitializedArray<byte>(needed) : _buffer;
         _buffer.AsSpan(_start, unread).CopyTo(buffer);
         (_buffer, _start, _end) = (buffer, 0, unread);

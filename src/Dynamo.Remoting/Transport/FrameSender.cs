@@ -5,8 +5,8 @@ namespace Dynamo.Client;
 
 /// <summary>Writes frames to a connection, on the calling thread when possible. Thread-safe.</summary>
 /// <remarks>
-/// One thread sends at a time. Frames written meanwhile are queued and sent together. Large low-priority payloads are
-/// not copied.
+/// One thread sends at a time. Frames written meanwhile are queued and sent together. Low-priority frames have their
+/// own queue of pooled blocks, and the two queues take turns.
 /// </remarks>
 /// <param name="stream">The connection, which the caller still owns.</param>
 /// <param name="maxPendingBytes">The number of queued bytes above which writes are rejected.</param>
@@ -15,14 +15,19 @@ namespace Dynamo.Client;
 internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onBroken, Action? onFinished = null)
     : IDisposable
 {
-    private const int MaxRetainedBytes = 1024 * 1024, MaxCopiedBytes = 64 * 1024;
+    private const int MaxRetainedBytes = 1024 * 1024;
+
+    // Each write is a system call that wakes the receiver, so a block holds four chunks of a large value.
+    private const int BlockBytes = 256 * 1024;
     private readonly object _lock = new();
+    private readonly Queue<Block> _lowPriority = [];
     private ArrayBufferWriter<byte> _queued = new();
     private ArrayBufferWriter<byte> _sending = new();
-    private readonly Queue<(byte[] First, byte[] Second)> _lowPriority = [];
-    private ReadOnlyMemory<byte> _unsentPayload;
+    private Block? _openBlock;
     private long _lowPriorityBytes;
-    private bool _isSending, _isFinishing, _isDisposed;
+    private bool _isSending, _isFinishing, _isDisposed, _isLowPriorityNext;
+
+    private bool IsFull => _queued.WrittenCount + _lowPriorityBytes > maxPendingBytes;
 
     /// <summary>Sends two spans as one frame. Returns false if the queue is full or the sender is closed.</summary>
     public bool Write(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
@@ -30,7 +35,9 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
         lock (_lock)
         {
             if (_isFinishing || IsFull) return false;
-            Append(first, second);
+            var length = FrameReader.PrefixBytes + first.Length + second.Length;
+            Encode(first, second, _queued.GetSpan(length));
+            _queued.Advance(length);
             if (_isSending) return true;
             _isSending = true;
         }
@@ -40,17 +47,23 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     }
 
     /// <summary>Sends a low-priority frame, which frames passed to <see cref="Write"/> may overtake.</summary>
-    /// <remarks>
-    /// Low-priority frames keep their order, and each send includes one. The arrays must not be modified afterwards.
-    /// </remarks>
-    public bool WriteLowPriority(byte[] first, byte[] second)
+    /// <remarks>Low-priority frames keep their order.</remarks>
+    /// <param name="first">The first part of the frame.</param>
+    /// <param name="second">The second part of the frame.</param>
+    /// <param name="hasMore">Whether the caller writes another such frame at once, which this one may wait for.</param>
+    public bool WriteLowPriority(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, bool hasMore = false)
     {
         lock (_lock)
         {
             if (_isFinishing || IsFull) return false;
-            _lowPriority.Enqueue((first, second));
-            _lowPriorityBytes += second.Length;
-            if (_isSending) return true;
+            var length = FrameReader.PrefixBytes + first.Length + second.Length;
+            if (_openBlock is not { } block || block.Free.Length < length)
+                _lowPriority.Enqueue(block = new Block(hasMore ? Math.Max(length, BlockBytes) : length));
+            Encode(first, second, block.Free);
+            block.Written += length;
+            _lowPriorityBytes += length;
+            _openBlock = hasMore && block.Free.Length >= length ? block : null;
+            if (_isSending || _openBlock is not null) return true;
             _isSending = true;
         }
 
@@ -66,9 +79,10 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
             if (_isFinishing) return;
             _isFinishing = true;
             if (_isSending) return;
+            _isSending = true;
         }
 
-        onFinished?.Invoke();
+        _ = Send();
     }
 
     /// <summary>Rejects further writes and discards the queued frames.</summary>
@@ -81,7 +95,13 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     {
         try
         {
-            while (Take() is { IsEmpty: false } bytes) await stream.WriteAsync(bytes).ConfigureAwait(false);
+            var isCongested = false;
+            while (Take(isCongested) is { IsEmpty: false } bytes)
+            {
+                var write = stream.WriteAsync(bytes);
+                isCongested |= !write.IsCompleted;
+                await write.ConfigureAwait(false);
+            }
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException)
         {
@@ -90,30 +110,31 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
     }
 
     // Returns the next bytes to send, valid until the next call; empty if nothing is queued.
-    private ReadOnlyMemory<byte> Take()
+    private ReadOnlyMemory<byte> Take(bool isCongested)
     {
         lock (_lock)
         {
-            // A partly sent frame must be completed first.
-            if (!_unsentPayload.IsEmpty && !_isDisposed)
-            {
-                var payload = _unsentPayload;
-                _unsentPayload = default;
-                return payload;
-            }
-
             if (_sending.Capacity <= MaxRetainedBytes) _sending.ResetWrittenCount();
             else _sending = new ArrayBufferWriter<byte>();
-            if (_lowPriority.TryDequeue(out var next))
+            if (_lowPriority.TryPeek(out var sent) && sent.IsTaken)
             {
-                _lowPriorityBytes -= next.Second.Length;
-                if (next.Second.Length > MaxCopiedBytes) _unsentPayload = next.Second;
-                Append(next.First, _unsentPayload.IsEmpty ? next.Second : [], _unsentPayload.Length);
+                ArrayPool<byte>.Shared.Return(_lowPriority.Dequeue().Buffer);
+                if (sent == _openBlock) _openBlock = null;
             }
 
-            if (_queued.WrittenCount > 0 && !_isDisposed)
+            if (!_isDisposed && (_isLowPriorityNext || _queued.WrittenCount == 0) && _lowPriority.Count > 0)
+            {
+                // On a slow connection, other frames should not wait for a whole block.
+                var frames = _lowPriority.Peek().Take(oneFrame: isCongested);
+                _lowPriorityBytes -= frames.Length;
+                _isLowPriorityNext = false;
+                return frames;
+            }
+
+            if (!_isDisposed && _queued.WrittenCount > 0)
             {
                 (_queued, _sending) = (_sending, _queued);
+                _isLowPriorityNext = true;
                 return _sending.WrittenMemory;
             }
 
@@ -125,16 +146,33 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
         return default;
     }
 
-    private bool IsFull => _queued.WrittenCount + _lowPriorityBytes > maxPendingBytes;
-
-    // Appends a frame, or only its beginning if `followingBytes` bytes will be sent separately.
-    private void Append(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int followingBytes = 0)
+    private static void Encode(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, Span<byte> to)
     {
-        var length = first.Length + second.Length;
-        var to = _queued.GetSpan(FrameReader.PrefixBytes + length);
-        BinaryPrimitives.WriteInt32LittleEndian(to, length + followingBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(to, first.Length + second.Length);
         first.CopyTo(to[FrameReader.PrefixBytes..]);
         second.CopyTo(to[(FrameReader.PrefixBytes + first.Length)..]);
-        _queued.Advance(FrameReader.PrefixBytes + length);
+    }
+
+    // Whole frames in a pooled buffer.
+    private sealed class Block(int minBytes)
+    {
+        private int _taken;
+
+        public byte[] Buffer { get; } = ArrayPool<byte>.Shared.Rent(minBytes);
+
+        public int Written { get; set; }
+
+        public Span<byte> Free => Buffer.AsSpan(Written);
+
+        public bool IsTaken => _taken == Written;
+
+        public ReadOnlyMemory<byte> Take(bool oneFrame)
+        {
+            ReadOnlyMemory<byte> frames = Buffer.AsMemory(_taken..Written);
+            if (oneFrame)
+                frames = frames[..(FrameReader.PrefixBytes + BinaryPrimitives.ReadInt32LittleEndian(frames.Span))];
+            _taken += frames.Length;
+            return frames;
+        }
     }
 }
