@@ -40,7 +40,7 @@ public sealed class ChunkedTransferTests
             .Select(chunk => assembler.Add(chunk))
             .OfType<byte[]>()
             .ToArray();
-        Assert.Equal(sent.Select(static r => Convert.ToBase64String(r)), received.Select(static r => Convert.ToBase64String(r)));
+        Assert.Equal(sent.Select(Convert.ToHexString), received.Select(Convert.ToHexString));
     }
 
     // Each chunk is: transfer, total, offset, bytes. They follow the first two of a transfer's four bytes.
@@ -65,7 +65,8 @@ public sealed class ChunkedTransferTests
     {
         var writer = new WireWriter();
         ClientCodec.WriteReplyHead(writer, ringVersion: 1, count: 1);
-        var sibling = new Sibling(new Dot(new ReplicaId(new NodeId("a"), 1), 1), default, new Value { Body = Bytes(100_000) });
+        var dot = new Dot(new ReplicaId(new NodeId("a"), 1), 1);
+        var sibling = new Sibling(dot, 1, new Value { Body = Bytes(100_000) });
         ClientCodec.Write(writer, correlation: 1, new Found([sibling], default));
         var response = writer.ToArray();
         Assert.True(ClientCodec.TryReadOwn(response, out var outcomes, out _, out var error), error);

@@ -47,6 +47,25 @@ public sealed class FrameReaderTests
     }
 
     [Theory]
+    [InlineData(1024, 64 * 1024)]
+    [InlineData(int.MaxValue, 256 * 1024)]
+    public void The_buffer_grows_to_a_limit_only_if_reads_fill_it(int bytesPerRead, int expectedSize)
+    {
+        var reader = new FrameReader(MaxFrameLength);
+        for (var i = 0; i < 8; i++)
+        {
+            // Zeros are a sequence of empty frames.
+            var buffer = reader.GetMemory().Span;
+            var read = buffer[..Math.Min(buffer.Length, bytesPerRead)];
+            read.Clear();
+            reader.Advance(read.Length);
+            while (reader.TryRead(out _)) { }
+        }
+
+        Assert.Equal(expectedSize, reader.GetMemory().Length);
+    }
+
+    [Theory]
     [InlineData(MaxFrameLength + 1)]
     [InlineData(int.MaxValue)]
     [InlineData(-1)]
