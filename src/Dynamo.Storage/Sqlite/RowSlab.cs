@@ -153,7 +153,9 @@ internal sealed class RowSlab(int capacity)
         if (at + size > PageBytes) (page, at) = (page + 1, 0);
         var offset = ((long)page << PageBits) + at;
         if (offset + size > capacity) return null;
-        if (page == _pages.Length) _pages = [.. _pages, GC.AllocateUninitializedArray<byte>(Math.Min(PageBytes, capacity - (int)offset))];
+        // Pages are pinned, because a node's large object threshold would otherwise let the garbage collector copy them.
+        var length = Math.Min(PageBytes, capacity - (int)offset);
+        if (page == _pages.Length) _pages = [.. _pages, GC.AllocateUninitializedArray<byte>(length, pinned: true)];
         return (int)offset;
     }
 
