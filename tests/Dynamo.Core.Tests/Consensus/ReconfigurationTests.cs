@@ -106,6 +106,78 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void A_voter_reads_a_source_again_once_it_is_active_if_the_other_sources_are_gone()
+    {
+        var c = WithStaleThirdOwner();
+        var (failing, survivor, wiped) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        var partition = c.Cluster.Ring.PartitionOf(Alice);
+        c.Cluster.Wire = (from, to, message) => message is not RowsReply || (from == survivor && to == wiped);
+        c.Restart(wiped, wipe: true);
+        c.RunUntil(() => c.RowAt(wiped).Exists);
+        c.Run(1);
+        c.Cluster.Wire = (from, to, message) => message is not RowsReply || (from == failing && to == survivor);
+        c.RunUntil(() => c.ReportAt(survivor, partition)!.Role == GroupRole.Active);
+        Assert.Equal(GroupRole.Syncing, c.ReportAt(wiped, partition)!.Role);
+
+        c.Cluster.Kill(failing);
+        c.Cluster.Wire = static (_, _, _) => true;
+
+        c.RunUntil(() => c.ReportAt(wiped, partition)!.Role == GroupRole.Active);
+        Assert.Equal("new", c.Read(wiped));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_voter_that_was_never_active_in_an_epoch_is_a_source_for_the_next(bool learnsOfEpoch)
+    {
+        var c = new ConsistentCluster(nodes: 5, nVal: 5);
+        var partition = c.Cluster.Ring.PartitionOf(Alice);
+        var owners = c.Cluster.Ring.PreferenceList(partition, 5);
+        var (at, lagging) = (owners[0], owners[4]);
+        c.Put(at, "old");
+        c.Run(1);
+        if (!learnsOfEpoch) c.Cluster.Kill(lagging);
+        c.Cluster.Wire = (_, to, message) => to != lagging || message is not RowsReply;
+        Damage(owners[3]);
+        c.RunUntil(() => owners.Take(4).All(node => Has(node, GroupRole.Active, epoch: 2)));
+        Assert.True(learnsOfEpoch ? Has(lagging, GroupRole.Syncing, 2) : Has(lagging, GroupRole.Active, 1));
+        c.Put(at, "new");
+        if (learnsOfEpoch) c.Cluster.Kill(lagging);
+
+        // Two of the four active voters lose rows: one before the next epoch is chosen, and one after.
+        c.Cluster.Wire = static (_, _, message) => message is not RowsReply;
+        Damage(owners[3]);
+        c.RunUntil(() => Has(owners[2], GroupRole.Syncing, epoch: 3));
+        Damage(owners[2]);
+        c.Run(1);
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.Cluster.Start(lagging);
+
+        c.Settle();
+        Assert.Equal("new", c.Read(lagging));
+
+        void Damage(NodeId node) => c.Cluster.DeliverAsSent(node, node, new RowDamaged(partition, Key: null));
+
+        bool Has(NodeId node, GroupRole role, int epoch) =>
+            c.ReportAt(node, partition) is { } report && (report.Role, report.Configuration.Epoch) == (role, epoch);
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(4, true)]
+    public void A_voter_clears_its_rows_if_it_may_not_have_been_a_voter_of_an_epoch_that_it_missed(
+        int epoch, bool wasVoterOfPreviousEpoch)
+    {
+        var self = new Voter(new NodeId("n01"), 1);
+        var known = new GroupConfiguration(1, 0, [self], []);
+        var state = new GroupState(self.Id, new GroupReport(known, GroupRole.Active, IsSource: true));
+        var next = new GroupConfiguration(epoch, 0, [self], [wasVoterOfPreviousEpoch ? self.Node : new NodeId("n02")]);
+
+        Assert.Equal(new GroupReport(next, GroupRole.Clearing, IsSource: false), state.Adopt(next, self).Report);
+    }
+
+    [Fact]
     public void A_wiped_node_does_not_form_a_majority_with_a_stale_one()
     {
         var c = WithStaleThirdOwner();

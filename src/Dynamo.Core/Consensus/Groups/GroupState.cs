@@ -34,11 +34,19 @@ internal enum GroupRole
 /// <summary>The part of a <see cref="GroupState"/> that a node reports to others.</summary>
 /// <param name="Configuration">The latest configuration that the node knows.</param>
 /// <param name="Role">Its role in that configuration.</param>
-/// <param name="IsSource">Whether it has sealed the previous epoch and still has all of its rows from it.</param>
+/// <param name="IsSource">Whether it has sealed the previous epoch and still has every row that it accepted in it.</param>
 internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole Role, bool IsSource)
 {
     /// <summary>Whether a voter of the configuration may copy the node's rows.</summary>
     public bool OffersRows => IsSource || Role == GroupRole.Active;
+
+    /// <summary>Returns whether the node's rows are recent enough for a source of a later configuration.</summary>
+    /// <remarks>
+    /// They are not if tombstones may have been reaped without the node. Reaping needs every voter, so that cannot
+    /// happen in an epoch in which the node was a voter, even one that it missed or spent syncing.
+    /// </remarks>
+    public bool HasRowsFor(GroupConfiguration next, NodeId node) => Role is GroupRole.Active or GroupRole.Syncing
+        && next.Epoch - Configuration.Epoch is 1 or 2 && next.Sources.Contains(node);
 
     public static GroupReport Read(ref WireReader from) =>
         new(GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned), from.Bool());
@@ -132,9 +140,7 @@ internal sealed record GroupState(
     /// <summary>Returns the state after learning a later configuration, which seals the current epoch.</summary>
     public GroupState Adopt(GroupConfiguration next, Voter self)
     {
-        // Rows from before the previous epoch are unusable: their tombstones may have been reaped without this node.
-        var isCurrent = !next.IsForced && Report.Role == GroupRole.Active
-            && next.Epoch == Report.Configuration.Epoch + 1;
+        var isCurrent = !next.IsForced && Report.HasRowsFor(next, self.Node);
         var role = next.Voters.Contains(self) ? (isCurrent ? GroupRole.Syncing : GroupRole.Clearing)
             : Report.Role != GroupRole.None || next.IsForced ? GroupRole.Retired
             : GroupRole.None;

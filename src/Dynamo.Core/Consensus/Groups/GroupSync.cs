@@ -48,6 +48,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
     }
 
     // Reads pages of keys and ballots from one node, and fetches the records that are newer than the local ones.
+    // A voter that was not active throughout is read again once it is, because the other sources may be gone by then.
     private sealed class SourceReader(ConsensusNode node, ConsensusGroup group, NodeId source, Action<bool> onRead)
         : RowReader(node, group)
     {
@@ -55,7 +56,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
         private ImmutableArray<Key> _newer = [];
         private Key? _cursor;
-        private bool _hasLastPage, _isStopped;
+        private bool _hasLastPage, _isStopped, _isCounted;
         private bool _wasAlwaysActive = true;
         private int _failures;
 
@@ -79,6 +80,12 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
         protected override void OnRows(RowsReply reply)
         {
+            if (_isCounted && reply.Report.Role != GroupRole.Active)
+            {
+                OnFailure();
+                return;
+            }
+
             List<RowEntry> newer = [];
             foreach (var entry in reply.Rows)
             {
@@ -118,8 +125,18 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
                 return;
             }
 
-            Stop();
-            onRead(_wasAlwaysActive);
+            var isActiveVoter = _wasAlwaysActive;
+            if (isActiveVoter || Group.Configuration.IndexOf(source) < 0)
+            {
+                Stop();
+            }
+            else
+            {
+                (_cursor, _hasLastPage, _wasAlwaysActive, _isCounted) = (null, false, true, true);
+                OnFailure();
+            }
+
+            onRead(isActiveVoter);
         }
     }
 }

@@ -98,7 +98,7 @@ internal sealed class LossRecovery(
         _notServing++;
 
         var canSync = roles.Contains(GroupRole.Active)
-            || latest.Sources.Count(n => IsSource(reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded;
+            || latest.Sources.Count(n => IsSource(n, reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded;
         if (canSync && roles.Count(static role => role != GroupRole.Resigned) >= latest.Majority)
         {
             _lostIn.Remove(partition);
@@ -110,9 +110,9 @@ internal sealed class LossRecovery(
         _lostIn[partition] = latest.Epoch;
     }
 
-    private static bool IsSource(GroupReport? report, GroupConfiguration latest) => report is not null
+    private static bool IsSource(NodeId node, GroupReport? report, GroupConfiguration latest) => report is not null
         && (report.Configuration.Epoch == latest.Epoch ? report.IsSource && report.Configuration.Equals(latest)
-            : latest.IsForced || (report.Configuration.Epoch == latest.Epoch - 1 && report.Role == GroupRole.Active));
+            : latest.IsForced || report.HasRowsFor(latest, node));
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {

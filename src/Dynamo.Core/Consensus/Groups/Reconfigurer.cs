@@ -43,7 +43,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private bool MayPropose =>
         IsNeeded && Node.ReachesMajority(Current) && (group.State.Next.Value is not null || Target() is not null);
 
-    // Such a voter would not be a source for the next epoch, which would leave no margin for a fault.
+    // Such a voter lacks rows, and may not be a source for the next epoch, which would leave no margin for a fault.
     private bool HasCopyingVoter => group.State.Next.Value is null
         && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node));
 
