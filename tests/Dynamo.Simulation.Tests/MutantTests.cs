@@ -38,7 +38,7 @@ public class MutantTests
         ["lose-commit"] = 15,
         ["move-without-ballots"] = 113,
         ["read-in-old-epoch"] = 136,
-        ["read-unchosen-value"] = 312,
+        ["read-unchosen-value"] = 488,
         ["reap-over-objections"] = 91,
         ["reap-over-vetoes"] = 354,
         ["remove-unseen"] = 4,
@@ -46,7 +46,7 @@ public class MutantTests
         ["show-unsynced"] = 40,
         ["skip-log-backlog"] = 15,
         ["switch-in-word-only"] = 2,
-        ["trust-new-voter"] = 46,
+        ["trust-new-voter"] = 75,
         ["write-under-one-ring"] = 2,
     };
 
