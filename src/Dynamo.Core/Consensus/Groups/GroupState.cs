@@ -34,7 +34,7 @@ internal enum GroupRole
 /// <summary>The part of a <see cref="GroupState"/> that a node reports to others.</summary>
 /// <param name="Configuration">The latest configuration that the node knows.</param>
 /// <param name="Role">Its role in that configuration.</param>
-/// <param name="IsSource">Whether it has sealed the previous epoch and still has every row that it accepted in it.</param>
+/// <param name="IsSource">Whether it has sealed the previous epoch and still has its rows from it.</param>
 internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole Role, bool IsSource)
 {
     /// <summary>Whether a voter of the configuration may copy the node's rows.</summary>
