@@ -17,7 +17,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private readonly List<PendingOperation> _queue = [];
     private Phase _phase;
-    private Instant _phaseDeadline;
+    private Instant _sentAt, _phaseDeadline;
     private VoteCount _votes;
     private Ballot _ballot;
     private Ballot _highestSeen;
@@ -60,7 +60,12 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
             return;
         }
 
-        if (_phase != Phase.Waiting) (_timeouts, _failures) = (_timeouts + 1, _failures + 1);
+        if (_phase != Phase.Waiting)
+        {
+            (_timeouts, _failures) = (_timeouts + 1, _failures + 1);
+            group.Proposer.OnPhaseTimedOut(now - _sentAt);
+        }
+
         StartRound();
     }
 
@@ -72,6 +77,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.Accepted > _latest.Accepted)
             _latest = (reply.Accepted, reply.Record);
 
+        if (_votes.HasMajority) group.Proposer.OnPhaseCompleted(Node.Now - _sentAt);
         if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) OnChosen();
         else if (!_votes.MayReachMajority) BackOff();
@@ -128,9 +134,9 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void Broadcast(Phase phase, Message message, Record record)
     {
-        _votes = Node.Broadcast(group.Configuration, message);
-        var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize);
-        Enter(phase, timeout * (1 << Math.Min(_timeouts, 7)));
+        (_votes, _sentAt) = (Node.Broadcast(group.Configuration, message), Node.Now);
+        var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize) * (1 << Math.Min(_timeouts, 7));
+        Enter(phase, TimeSpan.FromTicks(Math.Max(timeout.Ticks, group.Proposer.MinPhaseTimeout.Ticks)));
     }
 
     private void OnChosen()

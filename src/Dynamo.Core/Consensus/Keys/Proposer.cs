@@ -6,6 +6,24 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     private const int MaxQueuedPerKey = 1024;
 
     private readonly Dictionary<Key, KeyProposer> _busyKeys = [];
+    private TimeSpan _phaseTime;
+
+    /// <summary>The lower bound on the timeout of a prepare or accept: twice the time that the last one took.</summary>
+    /// <remarks>
+    /// A <see cref="KeyProposer"/> lasts only while its key is busy. If its timeouts grew from the start for each
+    /// request, slow voters could make every request spend its time on attempts that are abandoned too early.
+    /// </remarks>
+    public TimeSpan MinPhaseTimeout =>
+        TimeSpan.FromTicks(Math.Min(2 * _phaseTime.Ticks, node.Settings.RequestTimeout.Ticks));
+
+    /// <summary>Notes the time that a majority took to grant a prepare or accept.</summary>
+    public void OnPhaseCompleted(TimeSpan elapsed) => _phaseTime = elapsed;
+
+    /// <summary>Notes a time within which no majority granted a prepare or accept.</summary>
+    public void OnPhaseTimedOut(TimeSpan elapsed)
+    {
+        if (elapsed > _phaseTime) _phaseTime = elapsed;
+    }
 
     public bool IsBusyWith(Key key) => _busyKeys.ContainsKey(key);
 
