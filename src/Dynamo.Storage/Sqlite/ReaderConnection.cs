@@ -234,12 +234,11 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     /// <summary>Passes the rows of a CRDT to a callback in key order, undecoded since there may be many.</summary>
     /// <remarks>
     /// The row of <c>whole</c>, the CRDT's key, is included; <c>after</c> is exclusive. <c>pending</c> holds the sorted
-    /// rows in the range that are not in the database yet; a removed row's body is null, and a corrupt row's is empty.
-    /// The page ends with the row that reaches <c>maxBytes</c>.
+    /// changes in the range that are not in the database yet. The page ends with the row that reaches <c>maxBytes</c>.
     /// </remarks>
     /// <returns>Whether more rows may follow.</returns>
     public bool ReadRows(
-        PartitionId partition, Key whole, Key? after, List<(Key Key, byte[]? Body)> pending, int limit, long maxBytes, TakeRow take)
+        PartitionId partition, Key whole, Key? after, List<(Key Key, Pending Pending)> pending, int limit, long maxBytes, TakeRow take)
     {
         var rows = _rowsOf ??= Prepare(
             $"SELECT n, {RecordColumns} FROM record WHERE p = ?1 AND b = ?2 AND n >= ?3 AND n < ?4 ORDER BY n");
@@ -254,7 +253,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
             var name = hasRow ? rows.Bytes(0) : default;
             var order = !hasRow ? 1 : next == pending.Count ? -1 : name.SequenceCompareTo(pending[next].Key.Name);
             if (order < 0) Take(name, Rows.ReadBody(rows, 1, partition, whole.BucketUtf8, name, Bodies));
-            else if (pending[next] is (var key, { } body)) Take(key.Name, body);
+            else if (pending[next].Pending.Change is StoreChange.PutRecord put) Take(put.Key.Name, RecordCodec.ToBytes(put.Stored.Record));
             if (order >= 0) next++;
             if (order <= 0) hasRow = rows.Step();
         }

@@ -45,14 +45,21 @@ internal sealed class ValkeyDriver(string primary) : IStoreDriver
 
     private async Task Put(int worker, string key, byte[] value, int replicas)
     {
-        var batch = _connections[worker].GetDatabase().CreateBatch();
+        var database = _connections[worker].GetDatabase();
+        var batch = database.CreateBatch();
         var set = batch.StringSetAsync(key, value);
         // A replica reports its synced offset once a second, or when asked, but WAITAOF asks before the replica has
         // synced. Concurrent writers ask again soon; a single writer must first wait until the replica has the write.
-        var received = _workers == 1 ? batch.ExecuteAsync("WAIT", replicas, TimeoutMilliseconds) : Task.CompletedTask;
+        // A WAITAOF that is pipelined behind this WAIT sometimes gets no response.
+        if (_workers == 1)
+        {
+            batch.Execute();
+            await database.ExecuteAsync("WAIT", replicas, TimeoutMilliseconds);
+        }
+
         var wait = batch.ExecuteAsync("WAITAOF", 1, replicas, TimeoutMilliseconds);
         batch.Execute();
-        await Task.WhenAll(set, received, wait);
+        await Task.WhenAll(set, wait);
         // WAITAOF also returns normally when it times out.
         var synced = await wait;
         if ((int)synced[0] < 1 || (int)synced[1] < replicas)
