@@ -25,12 +25,14 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             .Append(Other.At(Root)).Order(),
     ];
 
+    private static readonly Key[] PlainKeys = [.. Keys.Where(key => !key.IsData)];
+
     // Integer terms are also valid string terms.
     private static readonly string[] Fields = ["x_bin", "x_int", "y_int"], Terms = ["-700", "-1", "0", "7", "70", "800"];
 
     private readonly SortedDictionary<string, int> _seen = new(StringComparer.Ordinal);
 
-    // The share of writes that put only records, which the redo log takes.
+    // The share of writes that put only plain records, which the redo log takes.
     private double _recordsOnly;
 
     [Fact]
@@ -178,10 +180,10 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
         var count = random.Below(5);
         Count(count == 0 ? "barrier" : "write");
         var changes = new List<StoreChange>();
-        var kinds = _recordsOnly > 0 && random.Chance(_recordsOnly) ? 3 : 12;
+        var (kinds, keys) = _recordsOnly > 0 && random.Chance(_recordsOnly) ? (3, PlainKeys) : (12, Keys);
         for (var i = 0; i < count; i++)
         {
-            var key = Keys[random.Below(Keys.Length)];
+            var key = keys[random.Below(keys.Length)];
             var partition = Partitions[random.Below(Partitions.Length)];
             var owner = Owners[random.Below(Owners.Length)];
             var number = random.Next() >> 1;

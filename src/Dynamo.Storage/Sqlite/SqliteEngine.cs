@@ -164,15 +164,9 @@ public sealed partial class SqliteEngine : IStorageEngine
 
     public bool ReadRows(PartitionId partition, Key whole, Key? after, int limit, TakeRow take)
     {
-        var range = KeyRange.OfRows(whole, after);
-        var queued = PendingRecords(partition, range).ConvertAll(static row => (row.Key, Body:
-            row.Pending.Change is StoreChange.PutRecord put ? RecordCodec.ToBytes(put.Stored.Record) : null));
-        return Query(reader =>
-        {
-            var logged = _memtable.Records(partition, range, queued.Select(static row => row.Key), limit, MaxPageBytes)
-                .Select(static (Key, byte[]?) (row) => (row.Key, row.Stored is { } stored ? RecordCodec.ToBytes(stored.Record) : []));
-            return reader.ReadRows(partition, whole, after, [.. MergedPage.UnionByKey(queued, logged)], limit, MaxPageBytes, take);
-        });
+        // The rows of a CRDT are never in the redo log.
+        var pending = PendingRecords(partition, KeyRange.OfRows(whole, after));
+        return Query(reader => reader.ReadRows(partition, whole, after, pending, limit, MaxPageBytes, take));
     }
 
     public IReadOnlyList<(Key Key, StoredRecord Stored)> ScanOutlines(PartitionId partition, Key? after, int limit) =>

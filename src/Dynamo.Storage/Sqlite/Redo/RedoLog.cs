@@ -13,7 +13,7 @@ namespace Dynamo.Storage;
 internal sealed class RedoLog : IDisposable
 {
     // A larger value fills whole pages anyway, and the log would only add a third copy.
-    private const int MaxBodyBytes = 16 << 10;
+    private const int MaxBodyBytes = 4 << 10;
 
     // Each row costs memory in the memtable, so it counts as at least this many bytes of its segment.
     private const int MinBytesPerRow = 1 << 10;
@@ -85,11 +85,7 @@ internal sealed class RedoLog : IDisposable
     public bool Accepts(List<StoreChange> changes) =>
         _options is { RedoLogBytes: > 0, Sync: SyncMode.Full }
         && (Active is not null || _segments.Length < RedoFile.Count)
-        && changes.TrueForAll(static change => change is StoreChange.PutRecord
-        {
-            // Recovery could not decode a longer key.
-            Stored.Record.BodyBytes: <= MaxBodyBytes, Key.Name.Length: <= Key.MaxNameBytes,
-        });
+        && changes.TrueForAll(IsLoggable);
 
     /// <summary>Attempts to make a batch durable in the log. Each row must occur only once.</summary>
     /// <returns>False if the log's file cannot be written. <see cref="WriteThrough"/> may still succeed.</returns>
@@ -198,6 +194,13 @@ internal sealed class RedoLog : IDisposable
     {
         foreach (var file in _files) file?.Dispose();
     }
+
+    // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are
+    // adjacent. Recovery could not decode a key above the maximum length.
+    private static bool IsLoggable(StoreChange change) => change is StoreChange.PutRecord
+    {
+        Stored.Record.BodyBytes: <= MaxBodyBytes, Key: { IsData: false, Name.Length: <= Key.MaxNameBytes },
+    };
 
     // Replicas receive the same writes, so the salt varies the capacity to keep them from flushing at the same time.
     private double CapacityOf(RedoSegment segment) =>
