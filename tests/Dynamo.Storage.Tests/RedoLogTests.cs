@@ -137,6 +137,7 @@ public sealed class RedoLogTests : IDisposable
         Assert.StartsWith(
             $"{crashed.Database} lacks the writes in its redo log.",
             Assert.Throws<StoreFailedException>(() => CopyDatabase(crashed, _folder.Database + ".copy")).Message);
+        Assert.Equal("it lacks the writes of a redo log", BackupStore.FindCorruption(crashed.Database));
     }
 
     [Fact]
@@ -200,6 +201,16 @@ public sealed class RedoLogTests : IDisposable
         Assert.Equal((4, 1500), FormatAndRows());
         using var copy = SqliteEngine.Open(backup.Options);
         Assert.Equal(1500, copy.Scan(P0, null, 9999).Count);
+    }
+
+    [Fact]
+    public void Writes_bypass_the_log_while_a_backup_locates_its_pages()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(0), Stored(1)));
+        using var reader = new Connection(_folder.Database, Options, readOnly: true);
+        OpenStores.BeginSnapshot(reader, _folder.Database, whileComplete: () => engine.Store(Put(KeyOf(1), Stored(1))));
+        Assert.Equal((3, 2), FormatAndRows());
     }
 
     [Fact]

@@ -46,6 +46,7 @@ internal static class BackupStore
     public static string? FindCorruption(string path)
     {
         using var copy = Open(path);
+        if (copy.Number("PRAGMA user_version") == Schema.VersionWithRedoLog) return "it lacks the writes of a redo log";
         using var check = new Statement(copy.Handle, "PRAGMA quick_check(1)");
         // The first line names the database, and the last describes the problem.
         return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;

@@ -21,11 +21,12 @@ internal sealed class StoreImage : IStoreImage
 
     private readonly string _path;
     private readonly Connection _connection;
-    private readonly nint _file, _log;
-    private readonly long _fileBytes;
-    private readonly byte[] _logHeader;
     private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(MaxReadBytes, pinned: true);
     private readonly byte[] _logBuffer = GC.AllocateUninitializedArray<byte>(LogPages.FrameHeaderBytes + (64 << 10), pinned: true);
+
+    private nint _file, _log;
+    private long _fileBytes;
+    private byte[] _logHeader = [];
 
     // Null once the log has restarted: the database file then holds the whole snapshot.
     private LogPages? _pages;
@@ -37,12 +38,8 @@ internal sealed class StoreImage : IStoreImage
         try
         {
             _connection = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: true);
-            OpenStores.BeginSnapshot(_connection, path);
-            (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
-            _logHeader = ReadLogHeader();
-            _fileBytes = Size(_file);
-            _pages = LogPages.Read(Size(_log), ReadLog);
-            if (!IsSameLog()) _pages = null;
+            // The image extends to the last commit in the write-ahead log, which can be later than the snapshot.
+            OpenStores.BeginSnapshot(_connection, path, whileComplete: FindPages);
             Bytes = _pages is { Count: > 0 } pages ? pages.Count * pages.PageBytes : _fileBytes;
         }
         catch (SqliteFailure fault)
@@ -88,6 +85,15 @@ internal sealed class StoreImage : IStoreImage
     }
 
     public void Dispose() => _connection.Dispose();
+
+    private void FindPages()
+    {
+        (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
+        _logHeader = ReadLogHeader();
+        _fileBytes = Size(_file);
+        _pages = LogPages.Read(Size(_log), ReadLog);
+        if (!IsSameLog()) _pages = null;
+    }
 
     private byte[] ReadLogHeader() => Size(_log) < LogPages.HeaderBytes ? [] : ReadLog(0, LogPages.HeaderBytes).ToArray();
 

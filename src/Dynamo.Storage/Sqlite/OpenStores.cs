@@ -13,9 +13,12 @@ internal static class OpenStores
     public static void Remove(string database) => Writers.TryRemove(Path.GetFullPath(database), out _);
 
     /// <summary>Begins a read transaction on a database at a time when it holds every durable write.</summary>
+    /// <param name="connection">The connection.</param>
+    /// <param name="database">The path of its database.</param>
+    /// <param name="whileComplete">Runs next, while later commits also go directly to the database.</param>
     /// <exception cref="SqliteFailure">The database cannot be read.</exception>
     /// <exception cref="StoreFailedException">The redo log cannot be flushed.</exception>
-    public static void BeginSnapshot(Connection connection, string database)
+    public static void BeginSnapshot(Connection connection, string database, Action? whileComplete = null)
     {
         if (Writers.TryGetValue(Path.GetFullPath(database), out var writer)) writer.WithEmptyRedoLog(Begin);
         else Begin();
@@ -24,9 +27,13 @@ internal static class OpenStores
         {
             connection.Execute("BEGIN");
             // The snapshot starts with the transaction's first read.
-            if (connection.Number("PRAGMA user_version") != Schema.VersionWithRedoLog) return;
-            throw new StoreFailedException(
-                $"{database} lacks the writes in its redo log. Start the node, and take the backup while it runs.");
+            if (connection.Number("PRAGMA user_version") == Schema.VersionWithRedoLog)
+            {
+                throw new StoreFailedException(
+                    $"{database} lacks the writes in its redo log. Start the node, and take the backup while it runs.");
+            }
+
+            whileComplete?.Invoke();
         }
     }
 }
