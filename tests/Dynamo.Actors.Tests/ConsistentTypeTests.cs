@@ -37,14 +37,14 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
     {
         var node = await Start(SyncMode.Process);
 
-        Assert.Contains("SqliteOptions.Sync = Process", await node.SetProperties(TypedBucket.OfType(Type), Consistent));
+        Assert.Contains("SqliteOptions.Sync = Process", await CreateType(node));
     }
 
     [Fact]
     public async Task A_write_in_flight_when_the_node_stops_has_an_unknown_outcome()
     {
         var node = await Start(SyncMode.Full);
-        Assert.Equal("", await node.SetProperties(TypedBucket.OfType(Type), Consistent));
+        Assert.Equal("", await CreateType(node));
         Assert.IsType<Stored>(await node.Execute(Write));
         var stalled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Store.Watch((_, _) =>
@@ -60,6 +60,18 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
 
         var outcome = await pending.WaitAsync(Timeout);
         Assert.True(outcome is Unavailable { MayTakeEffect: true } or TimedOut { MayTakeEffect: true }, $"{outcome}");
+    }
+
+    // A node that has just started rejects consistent types until it has raised its protocol level.
+    private static async Task<string> CreateType(DynamoSystem node)
+    {
+        using var limit = new CancellationTokenSource(Timeout);
+        while (true)
+        {
+            var error = await node.SetProperties(TypedBucket.OfType(Type), Consistent);
+            if (!error.Contains("until every member runs a version", StringComparison.Ordinal)) return error;
+            await Task.Delay(10, limit.Token);
+        }
     }
 
     private Task<DynamoSystem> Start(SyncMode sync)
