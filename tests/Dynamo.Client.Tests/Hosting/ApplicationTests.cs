@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -35,6 +36,9 @@ public sealed class ApplicationTests : IAsyncLifetime
         // The other instance can read the cookie because the data protection keys are in the store too.
         Assert.Equal("2", await browser.GetStringAsync(At(second, "/count")));
         Assert.Equal("made", await browser.GetStringAsync(At(first, "/cached/made")));
+        // HybridCache writes to the distributed cache after it has returned the value.
+        var cache = second.Services.GetRequiredService<IDistributedCache>();
+        await LoopbackCluster.Until(() => cache.Get("one") is not null, "the cache entry is stored");
         Assert.Equal("Healthy", await browser.GetStringAsync(At(first, "/health")));
 
         await _nodes.Kill(1);
