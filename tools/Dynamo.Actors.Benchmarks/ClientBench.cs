@@ -18,10 +18,6 @@ internal static class ClientBench
 
     public static async Task<int> Run(Arguments arguments)
     {
-        var plan = LoadPlan.Read(arguments);
-        var bucket = arguments.Text("--bucket", "bench");
-        // Puts without a context are concurrent, so siblings would accumulate unless they are disabled.
-        if (arguments.Has("--http") && !arguments.Has("--elements")) await DisableSiblings(arguments.Text("--http"), bucket);
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = ERROR, actor.provider = local }
             akka.remote.dot-netty.tcp.hostname = "{{arguments.Text("--host", "127.0.0.1")}}"
@@ -35,13 +31,29 @@ internal static class ClientBench
             Routing = Enum.TryParse<RequestRouting>(arguments.Text("--routing", "Owners"), out var routing)
                 ? routing : throw new UsageException($"Unknown --routing value {arguments.Text("--routing")}."),
         });
-        var (keys, values) = (BenchKeys.Read(arguments, bucket), BenchValues.Read(arguments));
-        if (keys.Elements > 0 && plan.Loads) await keys.Fill(client, plan.Keys);
-        if (keys.Elements > 0) plan = plan with { Loads = false };
-        if (arguments.Text("--session", "false") == "true")
-            return await Session.Serve(options => Drive(system, client.Actor, LoadPlan.Read(options), keys, values));
-        Console.WriteLine((await Drive(system, client.Actor, plan, keys, values)).ToJson());
+        Dictionary<string, (BenchKeys, BenchValues)> buckets = [];
+        if (arguments.Text("--session", "false") == "true") return await Session.Serve(Measure);
+        Console.WriteLine((await Measure(arguments)).ToJson());
         return 0;
+
+        async Task<LoadReport> Measure(Arguments options)
+        {
+            var (plan, bucket) = (LoadPlan.Read(options), options.Text("--bucket", "bench"));
+            var isNew = buckets.TryAdd(bucket, (BenchKeys.Read(options, bucket), BenchValues.Read(options)));
+            var (keys, values) = buckets[bucket];
+            if (keys.Elements > 0)
+            {
+                if (plan.Loads) await keys.Fill(client, plan.Keys);
+                plan = plan with { Loads = false };
+            }
+            else if (isNew && arguments.Has("--http"))
+            {
+                // Puts without a context are concurrent, so siblings would accumulate unless they are disabled.
+                await DisableSiblings(arguments.Text("--http"), bucket);
+            }
+
+            return await Drive(system, client.Actor, plan, keys, values);
+        }
     }
 
     private static Task<LoadReport> Drive(

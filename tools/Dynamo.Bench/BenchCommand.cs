@@ -81,6 +81,13 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "FILE",
     };
 
+    private readonly Option<string?> _workloads = new("--workloads")
+    {
+        Description = $"Comma-separated workloads for compare, or all. Default: {CompareWorkload.Mixed}. "
+            + $"Available: {string.Join(", ", CompareWorkload.All.Select(static w => w.Name))}.",
+        HelpName = "LIST",
+    };
+
     private readonly Option<string?> _stores = new("--stores")
     {
         Description = $"Comma-separated stores for peers. Default: {string.Join(',', PeersOptions.AllStores)}.",
@@ -108,7 +115,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside,
-            _stores, _rows, _keys, _node, _load, _tool,
+            _workloads, _stores, _rows, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -162,7 +169,8 @@ internal sealed class BenchCommand : RootCommand
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
         error ??= CheckOtherBuilds(otherBuilds, scenarios);
         var peers = PeersOptions.Parse(parse.GetValue(_stores), parse.GetValue(_rows), parse.GetValue(_keys));
-        error ??= peers.Validate();
+        var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
+        error ??= peers.Validate() ?? workloadError;
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -182,6 +190,7 @@ internal sealed class BenchCommand : RootCommand
             Turns = turns,
             OtherBuilds = otherBuilds,
             Peers = peers,
+            Workloads = workloads,
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),

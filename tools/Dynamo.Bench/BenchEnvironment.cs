@@ -1,3 +1,4 @@
+using Dynamo.Bench.Scenarios;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
@@ -54,6 +55,9 @@ internal sealed record BenchEnvironment
 
     /// <summary>The stores, rows and key count of the peers scenarios.</summary>
     public PeersOptions Peers { get; init; } = new();
+
+    /// <summary>The workloads of the compare scenario.</summary>
+    public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 
     /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>
     public IReadOnlyList<string> NodeSettings { get; init; } = [];

@@ -21,17 +21,17 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
 
     private int _loads;
 
+    /// <summary>Writes all keys that the options describe.</summary>
+    /// <exception cref="BenchException">A request failed or a process exited.</exception>
+    public async Task Preload(string options, CancellationToken cancel) =>
+        ThrowIfFailed(await Run(name, $"{options} --mix get --in-flight 16", 1, preloads: true, cancel));
+
     /// <summary>Runs the given loads unmeasured, dividing the warm-up time among them.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
     public async Task WarmUp(IReadOnlyList<string> loads, CancellationToken cancel)
     {
         foreach (var options in loads)
-        {
-            var sample = await Run(name, options, Math.Max(1, env.WarmUp / loads.Count), cancel);
-            if (sample.Errors.Count == 0) continue;
-            var errors = string.Join(", ", sample.Errors.Select(static e => $"{e.Value} {e.Key}"));
-            throw new BenchException($"The warm-up of {name} failed with {errors}; the logs are in {env.Logs}.");
-        }
+            ThrowIfFailed(await Run(name, options, Math.Max(1, env.WarmUp / loads.Count), cancel));
     }
 
     /// <summary>Measures a load, given as space-separated options of the load generator.</summary>
@@ -43,12 +43,23 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
 
     /// <summary>Runs a load for the given time instead of the run's measurement time.</summary>
     /// <exception cref="BenchException">A process exited.</exception>
-    public async Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel)
+    /// <remarks>The first load of a session writes all keys before it starts.</remarks>
+    public Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel) =>
+        Run(sampleName, options, seconds, preloads: _loads == 0, cancel);
+
+    private void ThrowIfFailed(Sample warmUp)
+    {
+        if (warmUp.Errors.Count == 0) return;
+        var errors = string.Join(", ", warmUp.Errors.Select(static e => $"{e.Value} {e.Key}"));
+        throw new BenchException($"The warm-up of {name} failed with {errors}; the logs are in {env.Logs}.");
+    }
+
+    private async Task<Sample> Run(
+        string sampleName, string options, int seconds, bool preloads, CancellationToken cancel)
     {
         var before = target.Processor;
-        // The first load of a session writes all keys before it starts.
-        var noLoad = _loads++ == 0 ? "false" : "true";
-        await _process.Send($"{options} --seconds {seconds} --warm-up 0 --seed {_loads} --no-load {noLoad}");
+        var noLoad = preloads ? "false" : "true";
+        await _process.Send($"{options} --seconds {seconds} --warm-up 0 --seed {++_loads} --no-load {noLoad}");
         Dictionary<string, double> figures = [];
         LoadReport? report = null;
         while (report is null)

@@ -1,28 +1,27 @@
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
+using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Compares this build with other builds on the durable mixed workload, with all clusters running.</summary>
+/// <summary>Compares this build with other builds on durable workloads, with all clusters running.</summary>
 internal static class CompareScenario
 {
     private const int Nodes = 3;
-    private const string Options = "--mix a --in-flight 64";
 
     /// <summary>Returns the ratios of this build to each of the other builds.</summary>
-    public static IEnumerable<Comparison> Comparisons(int otherBuilds) =>
-        Enumerable.Range(1, otherBuilds).SelectMany(static build => (Comparison[])
-        [
-            new(NameOf(0), NameOf(build), Sample.OpsPerSecond, Goal.AtLeast(0.97)),
-            new(NameOf(0), NameOf(build), Sample.NodesMicroseconds),
-        ]);
+    public static IEnumerable<Comparison> Comparisons(IEnumerable<CompareWorkload> workloads, int otherBuilds) =>
+        from workload in workloads
+        from build in Enumerable.Range(1, otherBuilds)
+        from metric in MetricsOf(workload)
+        select new Comparison(NameOf(workload, 0), NameOf(workload, build), metric.Name, metric.Goal);
 
     public static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         List<NodeFleet> fleets = [];
-        List<(string Name, LoadSession Session)> subjects = [];
+        List<(int Build, LoadSession Session)> subjects = [];
         try
         {
             foreach (var (build, node) in env.OtherBuilds.Prepend(env.Programs.Node).Index())
@@ -32,12 +31,20 @@ internal static class CompareScenario
                 var fleet = await NodeFleet.Start(own, Nodes, "sqlite", cancel, name: name);
                 fleets.Add(fleet);
                 string[] client = [.. OurScenarios.Client(fleet), "--session", "true"];
-                subjects.Add((NameOf(build), new LoadSession(own, name, fleet, client)));
+                subjects.Add((build, new LoadSession(own, name, fleet, client)));
             }
 
-            foreach (var (_, session) in subjects) await session.WarmUp([Options], cancel);
-            foreach (var (name, session) in Rotation.Of(subjects, env.Turns))
-                yield return await session.Measure(name, Options, cancel);
+            foreach (var (_, session) in subjects) await Prepare(session, env.Workloads, cancel);
+            // Otherwise the flush of one cluster's redo log would run during a measurement of another.
+            await Task.Delay(WriteMeter.IdleCheckpointDelay, cancel);
+            foreach (var workload in env.Workloads)
+            {
+                foreach (var (build, session) in Rotation.Of(subjects, env.Turns))
+                {
+                    await Task.WhenAll(fleets.Select(fleet => fleet.WhenIdle(cancel)));
+                    yield return await session.Measure(NameOf(workload, build), workload.Options, cancel);
+                }
+            }
         }
         finally
         {
@@ -46,5 +53,21 @@ internal static class CompareScenario
         }
     }
 
-    private static string NameOf(int build) => build == 0 ? "compare this build" : $"compare other build {build}";
+    private static async Task Prepare(
+        LoadSession session, IReadOnlyList<CompareWorkload> workloads, CancellationToken cancel)
+    {
+        foreach (var data in workloads.Select(static w => w.Data).Distinct()) await session.Preload(data, cancel);
+        await session.WarmUp([.. workloads.Select(static w => w.Options)], cancel);
+    }
+
+    private static (string Name, Goal? Goal)[] MetricsOf(CompareWorkload workload) => workload.IsPaced
+        ? [(Sample.AllP50, null), (Sample.AllP99, null), (Sample.NodesMicroseconds, null)]
+        :
+        [
+            (Sample.OpsPerSecond, Goal.AtLeast(workload.Name == CompareWorkload.Mixed ? 0.97 : 0.95)),
+            (Sample.NodesMicroseconds, null),
+        ];
+
+    private static string NameOf(CompareWorkload workload, int build) =>
+        build == 0 ? $"{workload.Name}, this build" : $"{workload.Name}, other build {build}";
 }

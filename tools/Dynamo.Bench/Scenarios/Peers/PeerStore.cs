@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
 using Dynamo.Platform;
@@ -96,22 +95,6 @@ internal sealed class PeerStore : IAsyncDisposable
 
     /// <summary>Stops the load generator's background writes and forces a checkpoint where that is possible.</summary>
     public Task Checkpoint(CancellationToken cancel) => Unmeasured("--count 0 --checkpoint true", 1, cancel);
-
-    /// <summary>Waits up to five seconds until the servers have finished the work that a load left behind.</summary>
-    public async Task WhenIdle(CancellationToken cancel)
-    {
-        var began = Stopwatch.GetTimestamp();
-        while (await IsBusy(cancel))
-            if (Stopwatch.GetElapsedTime(began).TotalSeconds > 5) return;
-    }
-
-    /// <summary>Watches the servers briefly and returns whether they used more than a quarter of a core.</summary>
-    public async Task<bool> IsBusy(CancellationToken cancel)
-    {
-        var (before, interval) = (Servers.Processor, TimeSpan.FromMilliseconds(250));
-        await Task.Delay(interval, cancel);
-        return Servers.Processor - before > interval / 4;
-    }
 
     public async ValueTask DisposeAsync()
     {

@@ -93,14 +93,14 @@ internal static class PeersScenario
         BenchEnvironment env, List<PeerStore> stores, string row, string options,
         [EnumeratorCancellation] CancellationToken cancel)
     {
-        foreach (var store in stores) await store.WhenIdle(cancel);
+        foreach (var store in stores) await store.Servers.WhenIdle(cancel);
         foreach (var store in Rotation.Of(stores, env.Turns))
         {
             var (began, before) = (Stopwatch.GetTimestamp(), CpuOfOthers(store));
             var sample = await store.Measure(SampleName(row, store.Name), WithoutSpillover(store, options), cancel);
             var cores = (CpuOfOthers(store) - before) / Stopwatch.GetElapsedTime(began);
             yield return sample.With((OtherStoresCores, cores));
-            if (stores.Count > 1) await store.WhenIdle(cancel);
+            if (stores.Count > 1) await store.Servers.WhenIdle(cancel);
         }
 
         TimeSpan CpuOfOthers(PeerStore store) =>

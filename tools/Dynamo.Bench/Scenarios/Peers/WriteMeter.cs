@@ -39,7 +39,7 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
     {
         foreach (var store in stores.OrderByDescending(static s => s.IsDynamo)) await store.Checkpoint(cancel);
         if (stores.Any(static s => s.IsDynamo)) await Task.Delay(IdleCheckpointDelay, cancel);
-        foreach (var store in stores) await store.WhenIdle(cancel);
+        foreach (var store in stores) await store.Servers.WhenIdle(cancel);
     }
 
     /// <summary>Runs a load of puts on a settled store, settles it again, and adds the bytes to the sample.</summary>
@@ -75,7 +75,7 @@ internal sealed class WriteMeter(BlockDevice device, PeerStore store)
         var count = device.SyncAndCount();
         while (Stopwatch.GetElapsedTime(began) < QuietTimeout)
         {
-            var isBusy = await store.IsBusy(cancel);
+            var isBusy = await store.Servers.IsBusy(cancel);
             (var previous, count) = (count, device.SyncAndCount());
             if (!isBusy && count - previous < QuietBytes) return count;
         }
