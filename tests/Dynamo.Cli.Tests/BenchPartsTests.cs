@@ -98,6 +98,30 @@ public sealed class BenchPartsTests
     }
 
     [Fact]
+    public async Task Every_second_is_reported_even_if_reporting_falls_behind()
+    {
+        var phase = new BenchPhase(10, TimeSpan.FromSeconds(2.5));
+        var run = new BenchRun(new FakeTarget(static () => Task.FromResult(BenchOutcome.Ok)), new BenchPlan
+        {
+            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = 1, Timeout = TimeSpan.FromMinutes(1),
+            Phases = [phase],
+        });
+        List<Tally> reported = [];
+
+        await run.Execute(
+            (_, tally, _) =>
+            {
+                reported.Add(tally);
+                Assert.True(SpinWait.SpinUntil(() => phase.Tally.All == 25, TimeSpan.FromMinutes(1)));
+                // Give the clients time to exit, so that the next second finds the run complete.
+                Thread.Sleep(50);
+            },
+            CancellationToken.None);
+
+        Assert.Equal(25, reported.Sum(static second => second.All));
+    }
+
+    [Fact]
     public async Task An_open_loop_begins_each_operation_once_and_counts_its_wait_for_a_connection()
     {
         // Operations take 20 ms and are due every 5 ms, so the only connection falls behind by 15 ms per operation,

@@ -78,10 +78,12 @@ internal sealed class BenchRun(IBenchTarget target, BenchPlan plan)
     {
         for (var second = 0; ; second++)
         {
-            var rest = TimeSpan.FromSeconds(second + 1) - Stopwatch.GetElapsedTime(_startedAt);
+            // Task.Delay rounds down to whole milliseconds.
+            var rest = TimeSpan.FromSeconds(second + 1) + Tick - Stopwatch.GetElapsedTime(_startedAt);
             var ended = await Task.WhenAny(clients, Task.Delay(rest > TimeSpan.Zero ? rest : TimeSpan.Zero, cancel)) == clients;
             onSecond(second, _seconds[Math.Min(second, _seconds.Count - 1)], PhaseAt(_startedAt + (second * Stopwatch.Frequency)));
-            if (ended) break;
+            // If this loop has fallen behind, the clients may have ended several seconds later.
+            if (ended && _seconds.Skip(second + 1).All(static later => later.All == 0)) break;
             var before = Stopwatch.GetTimestamp() - Ticks(plan.Timeout);
             foreach (var connection in _connections) connection.TimeOutIfStartedBefore(before);
         }

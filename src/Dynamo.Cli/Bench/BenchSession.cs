@@ -115,6 +115,9 @@ internal sealed class BenchSession : IAsyncDisposable
         List<SecondReport> timeline = [];
         var run = new BenchRun(_target, plan);
         await run.Execute(OnSecond, cancel);
+        // An operation that ends just before a second does can be counted after that second has been reported.
+        foreach (var (second, tally) in run.Seconds.Take(timeline.Count).Index())
+            timeline[second] = timeline[second] with { Outcomes = OutcomeSummary.Of(tally) };
         return new BenchReport(
             plan.Mix.Name, plan.Keys, plan.KeyCount, _valueBytes, plan.Clients, Math.Round(run.OwnCpuCores, 2),
             [.. plan.Phases.Where(static s => !s.IsWarmUp).Select(Report)], timeline);
