@@ -79,17 +79,20 @@ public sealed class MachineActorTests : NodeTestKit
         var dot = new Dot(new ReplicaId(Node1, 1), 1);
         var record = Core.Record.Empty.Put(
             VersionVector.Empty, new Sibling(dot, 1, new Value()), new DotRange(dot.Replica, 1, 1));
-        Wiring.Store.Enqueue(
-            [new StoreChange.PutHint(new Hint(Node2, new PartitionId(0), TestKey, new StoredRecord(record, 1, 0), 1))], static _ => { });
-        Wiring.State.View = ViewOf(Wiring, Node3);
-        var handoff = Sys.ActorOf(Props.Create(() => new HandoffActor(Wiring)));
-        Probe(Wiring.Actors.Peers).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
-        handoff.Tell(ViewOf(Wiring, Node2, Node3));
-        var sent = Assert.Single(Probe(Wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
+        // The sender ignores a response that arrives after its timeout, so the timeout must outlast the test.
+        var settings = Fast with { ReplicaTimeout = TimeSpan.FromSeconds(20), RequestTimeout = TimeSpan.FromMinutes(1) };
+        var wiring = CreateWiring(Node1, 1, options: Options(Node1) with { Settings = settings });
+        var hint = new Hint(Node2, new PartitionId(0), TestKey, new StoredRecord(record, 1, 0), 1);
+        wiring.Store.Enqueue([new StoreChange.PutHint(hint)], static _ => { });
+        wiring.State.View = ViewOf(wiring, Node3);
+        var handoff = Sys.ActorOf(Props.Create(() => new HandoffActor(wiring)));
+        Probe(wiring.Actors.Peers).ExpectNoMsg(TimeSpan.FromMilliseconds(50));
+        handoff.Tell(ViewOf(wiring, Node2, Node3));
+        var sent = Assert.Single(Probe(wiring.Actors.Peers).ExpectMsg<ToNodes>().Messages);
         var put = Assert.IsType<ReplicaPut>(sent.Message);
         Assert.Equal((Node2, PutReason.Handoff), (sent.To, put.Reason));
         handoff.Tell(new FromNode(Node2, new ReplicaPutReply(put.Id, true, WriteRefusal.None, default)));
-        AwaitAssert(() => Assert.Equal(0, Wiring.Store.HintCount(Node2)));
+        AwaitAssert(() => Assert.Equal(0, wiring.Store.HintCount(Node2)));
     }
 
     [Fact]
