@@ -10,7 +10,9 @@ namespace Dynamo.Storage;
 /// In a table without rowids, SQLite compares keys by reading whole rows, including overflow pages, so one large row
 /// would slow down its neighbors. Ids are never reused, so a stale row never refers to another record's body.
 /// </remarks>
-internal sealed class LargeBodies(Connection connection)
+/// <param name="connection">The connection to use.</param>
+/// <param name="cache">The cache that reads consult and fill, or null to always read the database.</param>
+internal sealed class LargeBodies(Connection connection, LargeBodyCache? cache = null)
 {
     /// <summary>
     /// The maximum size of an inline body in bytes. Inline rows of 850 bytes deepen the B-tree enough to cost seven
@@ -23,9 +25,10 @@ internal sealed class LargeBodies(Connection connection)
 
     private Statement? _read, _length, _put, _remove;
 
-    /// <summary>Returns a copy of a body, or null if it is missing or corrupt.</summary>
+    /// <summary>Returns a body, which must not be modified, or null if it is missing or corrupt.</summary>
     public byte[]? Read(long id)
     {
+        if (cache?.Find(id) is { } cached) return cached;
         var row = _read ??= connection.Prepare(
             $"SELECT sum, LENGTH(bytes), CASE WHEN LENGTH(bytes) < {MinBlobIoBytes} THEN bytes END FROM large WHERE id = ?1");
         row.Bind(1, id);
@@ -36,7 +39,9 @@ internal sealed class LargeBodies(Connection connection)
         var body = GC.AllocateUninitializedArray<byte>((int)length);
         if (length >= MinBlobIoBytes) connection.ReadBlob("large", "bytes", id, body);
         else row.Bytes(2).CopyTo(body);
-        return row.Number(0) == Rows.LargeBodyChecksum(id, body) ? body : null;
+        if (row.Number(0) != Rows.LargeBodyChecksum(id, body)) return null;
+        cache?.Add(id, body);
+        return body;
     }
 
     /// <summary>Returns a prefix of a body without verifying its checksum; empty if it is missing.</summary>

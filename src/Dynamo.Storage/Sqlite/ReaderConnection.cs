@@ -3,7 +3,8 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 /// <summary>A connection that reads committed data. Used by one thread at a time.</summary>
-internal sealed class ReaderConnection(string path, SqliteOptions options) : Connection(path, options, readOnly: true)
+internal sealed class ReaderConnection(string path, SqliteOptions options, LargeBodyCache? cache = null)
+    : Connection(path, options, readOnly: true)
 {
     private const string RecordColumns = "deleted, sum, generation, floor, body, large";
     private const string HintColumns = "stamp, p, sum, generation, floor, body, large";
@@ -12,6 +13,9 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
     private Statement? _record, _scan, _descendingScan, _nextPartition, _lease, _hint, _scanHints, _cell;
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
+
+    // Only reads of single records use the cache. Scans would evict its contents, and must detect damage.
+    private LargeBodies CachedBodies => field ??= new LargeBodies(this, cache);
 
     private Statement AscendingScan => _scan ??= Prepare(
         $"SELECT b, n, {RecordColumns}, p FROM record WHERE (p, b, n) > (?1, ?2, ?3) ORDER BY p, b, n");
@@ -35,7 +39,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options) : Con
         using var reset = row.ResetOnExit();
         if (!row.Step()) return new StoreRead(StoreReadStatus.Missing);
         var metadataOnly = longerThan is { } bytes && row.NumberOrNull(5) is { } large && (bytes == 0 || Bodies.LengthOf(large) > bytes);
-        if (!Rows.TryReadRecord(row, 0, partition, key, metadataOnly ? null : Bodies, out var stored))
+        if (!Rows.TryReadRecord(row, 0, partition, key, metadataOnly ? null : CachedBodies, out var stored))
             return new StoreRead(StoreReadStatus.Corrupt);
         if (metadataOnly) return new StoreRead(StoreReadStatus.Found, stored) { IsOutline = true };
         var packed = PackedRow.Of(stored, (RowKind)row.Number(0));

@@ -1,7 +1,7 @@
 namespace Dynamo.Storage;
 
 /// <summary>A pool of read-only connections, one per concurrent read. Thread-safe.</summary>
-internal sealed class ReaderPool(string path, SqliteOptions options) : IDisposable
+internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCache? cache = null) : IDisposable
 {
     private const int MaxIdle = 32;
 
@@ -21,7 +21,7 @@ internal sealed class ReaderPool(string path, SqliteOptions options) : IDisposab
         var succeeded = false;
         try
         {
-            connection ??= new ReaderConnection(path, options);
+            connection ??= new ReaderConnection(path, options, cache);
             var result = read(connection);
             succeeded = true;
             return result;

@@ -16,6 +16,9 @@ internal sealed class RowCache
     // A row may take at most an eighth of a page; a larger one would evict too many others.
     private const int MinRowsPerPage = 8;
 
+    // Bodies that do not fit in a page get an eighth of the capacity, so that they cannot evict the other rows.
+    private const int LargeShareDivisor = 8;
+
     // A random multiplier prevents clients from choosing keys that collide.
     private readonly ulong _multiplier = (ulong)Random.Shared.NextInt64() | 1;
     private readonly Shard[] _shards;
@@ -24,11 +27,16 @@ internal sealed class RowCache
     /// <param name="maxBytes">The approximate capacity; 0 disables the cache.</param>
     public RowCache(long maxBytes)
     {
+        var largeBytes = maxBytes / LargeShareDivisor;
         _shards = new Shard[BitOperations.RoundUpToPowerOf2((ulong)Math.Clamp(maxBytes / ShardBytes, 1, MaxShards))];
-        var slabBytes = (int)Math.Min(maxBytes / _shards.Length / 2, Array.MaxLength);
+        var slabBytes = (int)Math.Min((maxBytes - largeBytes) / _shards.Length / 2, Array.MaxLength);
         for (var i = 0; i < _shards.Length; i++) _shards[i] = new Shard(this, slabBytes);
         MaxBodyBytes = (Math.Min(slabBytes, RowSlab.PageBytes) / MinRowsPerPage) - RowSlab.HeaderBytes;
+        Large = new LargeBodyCache(largeBytes, minBodyBytes: MaxBodyBytes + 1);
     }
+
+    /// <summary>The cache of the bodies above <see cref="MaxBodyBytes"/>.</summary>
+    public LargeBodyCache Large { get; }
 
     /// <summary>The maximum size of a cached body in bytes; negative if the cache is disabled.</summary>
     public long MaxBodyBytes { get; }
@@ -41,7 +49,7 @@ internal sealed class RowCache
     {
         get
         {
-            var (hits, misses, bytes) = (0L, 0L, 0L);
+            var (hits, misses, bytes) = (0L, 0L, Large.Bytes);
             foreach (var shard in _shards)
             {
                 var own = shard.Measures;
@@ -74,6 +82,7 @@ internal sealed class RowCache
     {
         Interlocked.Increment(ref _commits);
         foreach (var shard in _shards) shard.Clear();
+        Large.Clear();
     }
 
     private Shard ShardOf(RecordRow id, out uint hash)

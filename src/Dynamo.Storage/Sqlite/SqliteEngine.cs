@@ -61,9 +61,9 @@ public sealed partial class SqliteEngine : IStorageEngine
             scanned = FormatMigrator.ReadProgress(first);
         }
 
-        _readers = new ReaderPool(_path, options);
-        _overlay = new Overlay(_hintCounts, StampInDatabase);
         _cache = new RowCache(options.RowCacheBytes);
+        _readers = new ReaderPool(_path, options, _cache.Large);
+        _overlay = new Overlay(_hintCounts, StampInDatabase);
         var transactions = new TransactionRunner(_path, options, _totals, _cache, _memtable, () => ++_lastLargeId);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);

@@ -269,7 +269,12 @@ internal sealed class WriterConnection : Connection
     // Removes the large body of a row that is about to be replaced or deleted, and gives the row its new index terms.
     private void Release(RecordRow id, PreviousRow? previous, IReadOnlyList<IndexedTerm> terms)
     {
-        if (previous?.Large is { } large) _bodies.Remove(large);
+        if (previous?.Large is { } large)
+        {
+            _bodies.Remove(large);
+            _cache.Large.Remove(large);
+        }
+
         _index.Change(id.Partition, id.Key, previous?.Terms ?? [], terms);
     }
 
