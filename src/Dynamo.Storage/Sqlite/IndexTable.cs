@@ -172,6 +172,8 @@ internal sealed class PendingTerms
     /// <summary>Returns a page in which pending records replace logged ones, and both replace stored ones.</summary>
     public List<IndexRow> Merge(Memtable.Snapshot logged, IEnumerable<(Key Key, IndexRow Row)> stored, int limit)
     {
+        // Without this bound, every page would pass all later rows that the log replaces, looking for a current one.
+        if (logged.Matches.Count == limit) stored = stored.TakeWhile(at => Compare(at.Row, logged.Matches[^1]) <= 0);
         var current = stored.Where(match => new RecordRow(match.Row.Partition, match.Key) is var row
             && !Replaces(row) && !logged.Contains(row));
         var durable = MergedPage.Union(logged.Matches, current.Select(static match => match.Row), Compare);
