@@ -100,25 +100,29 @@ public sealed class BenchPartsTests
     [Fact]
     public async Task Every_second_is_reported_even_if_reporting_falls_behind()
     {
-        var phase = new BenchPhase(10, TimeSpan.FromSeconds(2.5));
-        var run = new BenchRun(new FakeTarget(static () => Task.FromResult(BenchOutcome.Ok)), new BenchPlan
+        var (phase, response) = (new BenchPhase(0, TimeSpan.FromSeconds(2.1)), new TaskCompletionSource<BenchOutcome>());
+        var run = new BenchRun(new FakeTarget(() => response.Task), new BenchPlan
         {
-            Mix = Mix.All[0], Keys = "uniform", KeyCount = 10, Clients = 1, Timeout = TimeSpan.FromMinutes(1),
+            Mix = Mix.All[0],
+            Keys = "uniform",
+            KeyCount = 10,
+            Clients = 1,
+            Timeout = TimeSpan.FromMinutes(1),
             Phases = [phase],
         });
         List<Tally> reported = [];
 
-        await run.Execute(
-            (_, tally, _) =>
-            {
-                reported.Add(tally);
-                Assert.True(SpinWait.SpinUntil(() => phase.Tally.All == 25, TimeSpan.FromMinutes(1)));
-                // Give the clients time to exit, so that the next second finds the run complete.
-                Thread.Sleep(50);
-            },
-            CancellationToken.None);
+        // Without a synchronization context, completing the response runs the client to its end on the same thread.
+        await Task.Run(() => run.Execute(ReportUntilTheRunEnds, CancellationToken.None));
 
-        Assert.Equal(25, reported.Sum(static second => second.All));
+        Assert.Equal(phase.Tally.All, reported.Sum(static second => second.All));
+
+        void ReportUntilTheRunEnds(int second, Tally tally, BenchPhase current)
+        {
+            reported.Add(tally);
+            SpinWait.SpinUntil(() => System.Diagnostics.Stopwatch.GetTimestamp() > phase.End);
+            response.TrySetResult(BenchOutcome.Ok);
+        }
     }
 
     [Fact]
