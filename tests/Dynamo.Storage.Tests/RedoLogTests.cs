@@ -38,6 +38,38 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Fact]
+    public void An_idle_store_flushes_in_large_steps()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store([.. Enumerable.Range(0, 1000).Select(i => Put(KeyOf(i), Numbered(i)))]);
+        using var crashed = _folder.AfterCrashOf(engine);
+        var steps = 0;
+
+        using var idle = SqliteEngine.Open(crashed.Options with
+        {
+            FlushAfterIdle = TimeSpan.Zero,
+            BeforeFlush = _ => Interlocked.Increment(ref steps),
+        });
+
+        Assert.True(SpinWait.SpinUntil(() => FormatAndRows(crashed) == (3, 1000), WaitTimeout));
+        Assert.Equal(1, Volatile.Read(ref steps));
+    }
+
+    [Fact]
+    public void An_index_query_does_not_read_the_log()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        var records = Enumerable.Range(0, 20).Select(i => (P0, Key: KeyOf(i), Stored: Numbered(i))).ToList();
+        engine.Store([.. records.Select(static at => Put(at.Key, Numbered(99)))]);
+        engine.Store([.. records.Select(static at => Put(at.Key, at.Stored))]);
+        using (var log = File.Open(RedoFile.PathOf(_folder.Database, 0), FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+            log.Write(new byte[log.Length]);
+        var range = RangeOf("digit_int", "0", "9");
+
+        Assert.Equal(IndexOf(records, range), engine.ScanIndex(range, 100));
+    }
+
+    [Fact]
     public void The_log_stays_within_its_size()
     {
         using var engine = SqliteEngine.Open(Options with { RedoLogBytes = 1 << 20 });
@@ -255,9 +287,9 @@ public sealed class RedoLogTests : IDisposable
         file.WriteByte((byte)'?');
     }
 
-    private (long Format, long Rows) FormatAndRows()
+    private (long Format, long Rows) FormatAndRows(TempFolder? folder = null)
     {
-        using var database = new Connection(_folder.Database, Options, readOnly: true);
+        using var database = new Connection((folder ?? _folder).Database, Options, readOnly: true);
         return (database.Number("PRAGMA user_version"), database.Number("SELECT COUNT(*) FROM record"));
     }
 }

@@ -104,7 +104,7 @@ internal sealed class TransactionRunner : IDisposable
     {
         if (_error is not null && Now >= _probeAt)
             SetError(Attempt(static connection => connection.Probe(), _options.BeforeTransaction));
-        if (_schedule.NextStep() <= Now) FlushStep(FlushSchedule.RowsPerStep(batchSize), out _);
+        if (_schedule.NextStep() <= Now) FlushStep(_schedule.RowsPerStep(batchSize, Now), out _);
     }
 
     /// <summary>Makes commits bypass the redo log until the matching <see cref="ResumeRedoLog"/>. Thread-safe.</summary>

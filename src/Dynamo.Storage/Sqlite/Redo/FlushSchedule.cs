@@ -3,18 +3,22 @@ namespace Dynamo.Storage;
 /// <summary>Decides when the writer thread flushes the redo log. Times are milliseconds on a monotonic clock.</summary>
 /// <remarks>
 /// Commits wait for a flush step, so steps are small and spread out. They follow each other without a pause only when
-/// the flush would otherwise not end by the time that the other segment is half full.
+/// the flush would otherwise not end by the time that the other segment is half full. An idle store takes larger
+/// steps, because every step rewrites the index pages that it touches and empties the readers' page caches.
 /// </remarks>
 internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
 {
-    private const int MinRowsPerStep = 128, RowsPerWrite = 4, PauseMilliseconds = 10;
+    private const int MinRowsPerStep = 128, IdleRowsPerStep = 2048, RowsPerWrite = 4, PauseMilliseconds = 10;
 
     private RedoSegment? _segment;
     private int _initialRows;
     private long _lastWrite, _pausedUntil, _retryAt;
 
+    private long IdleAt => _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
+
     /// <summary>Returns the number of rows for a step that keeps ahead of batches of the given size.</summary>
-    public static int RowsPerStep(int batchSize) => Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
+    public int RowsPerStep(int batchSize, long now) =>
+        batchSize == 0 && now >= IdleAt ? IdleRowsPerStep : Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
 
     public void OnWrite(long now) => _lastWrite = now;
 
@@ -28,7 +32,7 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
     public long? NextStep()
     {
         if (log.IsEmpty) return null;
-        if (log.Flushing is not { } segment) return _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
+        if (log.Flushing is not { } segment) return IdleAt;
         if (segment != _segment) (_segment, _initialRows) = (segment, segment.LiveRows);
         var isBehind = segment.LiveRows > _initialRows * (1 - (2 * log.Fill));
         return Math.Max(_retryAt, isBehind ? 0 : _pausedUntil);

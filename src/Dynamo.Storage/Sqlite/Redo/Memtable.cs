@@ -35,8 +35,13 @@ internal sealed class Memtable
     }
 
     /// <summary>Adds or replaces a row's entry.</summary>
-    public void Put(RecordRow id, LoggedRow row, IReadOnlyList<IndexedTerm> terms)
+    /// <param name="id">The row.</param>
+    /// <param name="row">The record's location in the log.</param>
+    /// <param name="terms">The record's index terms.</param>
+    /// <param name="body">The encoded record, which is not kept.</param>
+    public void Put(RecordRow id, LoggedRow row, IReadOnlyList<IndexedTerm> terms, ReadOnlySpan<byte> body)
     {
+        var versions = terms.Count > 0 ? IndexRows.VersionsOf(body) : 0;
         lock (_lock)
         {
             if (EntryOf(id) is { } entry)
@@ -51,7 +56,7 @@ internal sealed class Memtable
             }
 
             if (entry.Terms.Count + terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, terms);
-            (entry.Row, entry.Terms) = (row, terms);
+            (entry.Row, entry.Terms, entry.Versions) = (row, terms, versions);
             row.Segment.LiveRows++;
         }
     }
@@ -132,7 +137,9 @@ internal sealed class Memtable
     /// <param name="range">The range of the query.</param>
     /// <param name="isReplaced">Selects the rows that have queued changes, which are left out.</param>
     /// <param name="limit">The maximum number of index rows.</param>
-    /// <exception cref="SqliteFailure">The log cannot be read.</exception>
+    /// <remarks>
+    /// It does not read the log: the query discards the matches beyond the end of its page, which may be most of them.
+    /// </remarks>
     public Snapshot ScanIndex(IndexRange range, Func<RecordRow, bool> isReplaced, int limit)
     {
         lock (_lock)
@@ -143,11 +150,12 @@ internal sealed class Memtable
             return snapshot;
         }
 
-        // As in the database, a corrupt record keeps its index rows, without versions.
-        IndexRow RowOf(MemoryIndex.Entry match) =>
-            EntryOf(new RecordRow(match.Partition, match.Key))!.Row.ReadBody() is { } body
-                ? IndexRows.At(body, range.Field, match.Place, match.Partition)!.Value
-                : new IndexRow(match.Place, match.Partition, 0, long.MaxValue);
+        IndexRow RowOf(MemoryIndex.Entry match)
+        {
+            var entry = EntryOf(new RecordRow(match.Partition, match.Key))!;
+            var expiry = entry.ExpiryOf(range.Field, match.Place.Term.Span);
+            return new IndexRow(match.Place, match.Partition, entry.Versions, expiry);
+        }
     }
 
     private List<(Key Key, bool IsDeleted)> Keys(
@@ -194,5 +202,16 @@ internal sealed class Memtable
         public LoggedRow Row { get; set; }
 
         public IReadOnlyList<IndexedTerm> Terms { get; set; } = [];
+
+        /// <summary>The <see cref="IndexRow.Versions"/> of the record, if it has terms.</summary>
+        public ulong Versions { get; set; }
+
+        /// <summary>Returns the expiry of one of the record's terms.</summary>
+        public long ExpiryOf(string field, ReadOnlySpan<byte> term)
+        {
+            var i = 0;
+            while (Terms[i].Field != field || !term.SequenceEqual(Terms[i].Term)) i++;
+            return Terms[i].Ends;
+        }
     }
 }

@@ -108,7 +108,7 @@ internal sealed class RedoLog : IDisposable
         }
 
         foreach (var (id, row, offset, terms) in _appended)
-            _memtable.Put(id, LoggedRow.Of(segment, segment.Length + offset, row), terms);
+            _memtable.Put(id, LoggedRow.Of(segment, segment.Length + offset, row), terms, row.Body);
         segment.Length += frame.Length;
         _cache.Commit(_cached);
         _totals.Add(_counts);

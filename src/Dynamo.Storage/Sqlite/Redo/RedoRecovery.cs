@@ -23,7 +23,7 @@ internal static class RedoRecovery
                 if (flushed is { } last && (id.Partition, id.Key).CompareTo((last.Partition, last.Key)) <= 0) continue;
                 var logged = LoggedRow.Of(segment, end + bodyOffset, row);
                 if (superseded.Contains(logged.Position)) memtable.Remove(id);
-                else memtable.Put(id, logged, row.Terms());
+                else memtable.Put(id, logged, row.Terms(), row.Body);
             }
 
             end += RedoFrame.HeaderBytes + payload.Length;
