@@ -25,10 +25,10 @@ public sealed class DataTypeTests(ConsoleFixture fixture) : BrowserTest(fixture)
 
         // Another client adds the element concurrently, so it survives the page's remove.
         await cart.Add("bread");
-        await Button(page, "Remove bread").ClickAsync();
+        await Apply(Button(page, "Remove bread"));
         await Expect(page["announce"]).ToHaveTextAsync("Done.");
         await Expect(elements).ToHaveCountAsync(2);
-        await Button(page, "Remove bread").ClickAsync();
+        await Apply(Button(page, "Remove bread"));
         await Expect(elements).ToHaveCountAsync(1);
         await Button(page, "Delete the whole value").ClickAsync();
         await Button(page, "Yes, delete it now").ClickAsync();
@@ -54,11 +54,11 @@ public sealed class DataTypeTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Enter(Field(page, "visits").Locator("form"), "1");
         await Expect(Field(page, "visits").Locator("output")).ToHaveTextAsync("42");
         await Enter(Field(page, "city").Locator("form"), "Bergen");
-        await Button(page, "Switch off").ClickAsync();
+        await Apply(Button(page, "Switch off"));
         await Expect(Field(page, "vip").Locator("output")).ToHaveTextAsync("off");
         await Enter(Field(page, "tags").Locator("form"), "kind");
         await Expect(page.Page.Locator(".elements li")).ToHaveCountAsync(2);
-        await Button(page, "Remove the field name").ClickAsync();
+        await Apply(Button(page, "Remove the field name"));
         await Expect(page["key-result"]).ToContainTextAsync("A map with 4 fields.");
         await page.Screenshot("map");
         var seen = await person.Get();
@@ -99,6 +99,15 @@ public sealed class DataTypeTests(ConsoleFixture fixture) : BrowserTest(fixture)
     private static async Task Enter(ILocator form, string text)
     {
         await form.Locator("input").FillAsync(text);
-        await form.GetByRole(AriaRole.Button).ClickAsync();
+        await Apply(form.GetByRole(AriaRole.Button));
+    }
+
+    // Waits until the page has redrawn the value, which replaces the button. Before that, another change would carry
+    // the old context, and the announcement may still be that of the previous change.
+    private static async Task Apply(ILocator button)
+    {
+        var clicked = await button.ElementHandleAsync();
+        await clicked.ClickAsync();
+        await clicked.WaitForElementStateAsync(ElementState.Hidden);
     }
 }
