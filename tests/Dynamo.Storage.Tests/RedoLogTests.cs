@@ -70,6 +70,17 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Fact]
+    public void Index_terms_count_towards_the_limit_of_the_memtable()
+    {
+        // A segment of this log takes 448 to 512 entries. 200 keys with two terms each are 600.
+        using var engine = SqliteEngine.Open(Options with { RedoLogBytes = 1 << 20 });
+
+        engine.Store([.. Enumerable.Range(0, 200).Select(i => Put(KeyOf(i), Numbered(i)))]);
+
+        Assert.True(SpinWait.SpinUntil(() => FormatAndRows() == (3, 200), WaitTimeout));
+    }
+
+    [Fact]
     public void The_log_stays_within_its_size()
     {
         using var engine = SqliteEngine.Open(Options with { RedoLogBytes = 1 << 20 });

@@ -46,7 +46,7 @@ internal sealed class Memtable
         {
             if (EntryOf(id) is { } entry)
             {
-                entry.Row.Segment.LiveRows--;
+                entry.CountInSegment(-1);
             }
             else
             {
@@ -57,7 +57,7 @@ internal sealed class Memtable
 
             if (entry.Terms.Count + terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, terms);
             (entry.Row, entry.Terms, entry.Versions) = (row, terms, versions);
-            row.Segment.LiveRows++;
+            entry.CountInSegment(1);
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed class Memtable
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (table.Count == 0) _partitions.Remove(id.Partition);
             if (entry.Terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, []);
-            entry.Row.Segment.LiveRows--;
+            entry.CountInSegment(-1);
         }
     }
 
@@ -205,6 +205,13 @@ internal sealed class Memtable
 
         /// <summary>The <see cref="IndexRow.Versions"/> of the record, if it has terms.</summary>
         public ulong Versions { get; set; }
+
+        /// <summary>Adds the entry to its segment's counts for 1, or subtracts it for -1.</summary>
+        public void CountInSegment(int sign)
+        {
+            Row.Segment.LiveRows += sign;
+            Row.Segment.LiveTerms += sign * Terms.Count;
+        }
 
         /// <summary>Returns the expiry of one of the record's terms.</summary>
         public long ExpiryOf(string field, ReadOnlySpan<byte> term)

@@ -15,8 +15,8 @@ internal sealed class RedoLog : IDisposable
     // A larger value fills whole pages anyway, and the log would only add a third copy.
     private const int MaxBodyBytes = 4 << 10;
 
-    // Each row costs memory in the memtable, so it counts as at least this many bytes of its segment.
-    private const int MinBytesPerRow = 1 << 10;
+    // Each row and each index term costs memory in the memtable, so it counts as at least this many bytes of its segment.
+    private const int MinBytesPerEntry = 1 << 10;
 
     // Commits wait for a flush step, so it is also limited in bytes, and in the other segment's rows that it passes.
     private const int MaxStepBytes = 1 << 20, MaxSkippedRows = 2048;
@@ -49,7 +49,7 @@ internal sealed class RedoLog : IDisposable
 
     /// <summary>The used share of the newest segment, from 0 to 1, or 0 if the only segment is sealed.</summary>
     public double Fill => Active is { } active
-        ? Math.Max(active.Length, (double)active.LiveRows * MinBytesPerRow) / CapacityOf(active)
+        ? Math.Max(active.Length, (double)(active.LiveRows + active.LiveTerms) * MinBytesPerEntry) / CapacityOf(active)
         : _segments.Length == RedoFile.Count ? 1 : 0;
 
     private RedoSegment? Active => _segments is [.., { IsSealed: false } newest] ? newest : null;

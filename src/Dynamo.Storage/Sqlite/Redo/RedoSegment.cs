@@ -23,6 +23,9 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
     /// <summary>The number of <see cref="Memtable"/> entries that refer to the segment.</summary>
     public int LiveRows { get; set; }
 
+    /// <summary>The number of index terms that those entries have.</summary>
+    public int LiveTerms { get; set; }
+
     /// <summary>Returns a number that identifies an offset in this segment and orders it among all segments.</summary>
     public long PositionOf(int offset) => ((long)number << 32) | (uint)offset;
 }
