@@ -102,7 +102,8 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _keys = new("--keys")
     {
-        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth.",
+        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth, and 10000 "
+            + "in the workloads of compare that have plain 100-byte values.",
         HelpName = "N",
     };
 
@@ -190,7 +191,7 @@ internal sealed class BenchCommand : RootCommand
             Turns = turns,
             OtherBuilds = otherBuilds,
             Peers = peers,
-            Workloads = workloads,
+            Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),

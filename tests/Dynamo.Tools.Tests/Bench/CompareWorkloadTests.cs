@@ -25,6 +25,16 @@ public sealed class CompareWorkloadTests
     }
 
     [Fact]
+    public void A_number_of_keys_applies_only_to_plain_small_values()
+    {
+        var workloads = CompareWorkload.Choose("paced,put-1mib", out _);
+
+        Assert.Equal("--bucket bench --keys 500 --mix a --rate 500", workloads[0].WithKeys(500).Options);
+        Assert.Equal(workloads[0], workloads[0].WithKeys(null));
+        Assert.Equal(workloads[1], workloads[1].WithKeys(500));
+    }
+
+    [Fact]
     public void Throughput_has_a_goal_in_every_workload_without_a_fixed_rate()
     {
         var workloads = CompareWorkload.Choose("all", out _);

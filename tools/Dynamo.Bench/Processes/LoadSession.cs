@@ -11,6 +11,9 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     private const string FiguresPrefix = "figures ";
     private static readonly TimeSpan MaxOverrun = TimeSpan.FromMinutes(3);
 
+    // The load generator enforces its own limit for preloading, which grows with the number of keys.
+    private static readonly TimeSpan MaxPreload = TimeSpan.FromHours(6);
+
     // Lets replication and disk writes finish, so that they are not charged to the next subject.
     private static readonly TimeSpan SettleTime = TimeSpan.FromMilliseconds(250);
 
@@ -24,7 +27,7 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     /// <summary>Writes all keys that the options describe.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
     public async Task Preload(string options, CancellationToken cancel) =>
-        ThrowIfFailed(await Run(name, $"{options} --mix get --in-flight 16", 1, preloads: true, cancel));
+        ThrowIfFailed(await Run(name, $"{options} --mix get", 1, preloads: true, cancel));
 
     /// <summary>Runs the given loads unmeasured, dividing the warm-up time among them.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
@@ -62,9 +65,10 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
         await _process.Send($"{options} --seconds {seconds} --warm-up 0 --seed {++_loads} --no-load {noLoad}");
         Dictionary<string, double> figures = [];
         LoadReport? report = null;
+        var timeout = TimeSpan.FromSeconds(seconds) + (preloads ? MaxPreload : MaxOverrun);
         while (report is null)
         {
-            var line = await _process.Line(static _ => true, TimeSpan.FromSeconds(seconds) + MaxOverrun, cancel);
+            var line = await _process.Line(static _ => true, timeout, cancel);
             if (line.StartsWith(FiguresPrefix, StringComparison.Ordinal))
                 figures = JsonSerializer.Deserialize<Dictionary<string, double>>(line[FiguresPrefix.Length..])!;
             else report = LoadReport.Parse(line);

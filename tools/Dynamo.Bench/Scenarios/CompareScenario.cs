@@ -56,7 +56,7 @@ internal static class CompareScenario
     private static async Task Prepare(
         LoadSession session, IReadOnlyList<CompareWorkload> workloads, CancellationToken cancel)
     {
-        foreach (var data in workloads.Select(static w => w.Data).Distinct()) await session.Preload(data, cancel);
+        foreach (var data in workloads.Select(static w => w.PreloadOptions).Distinct()) await session.Preload(data, cancel);
         await session.WarmUp([.. workloads.Select(static w => w.Options)], cancel);
     }
 

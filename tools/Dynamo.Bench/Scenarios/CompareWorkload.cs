@@ -37,6 +37,13 @@ internal sealed record CompareWorkload(string Name, string Data, string Requests
     /// <summary>All load options.</summary>
     public string Options => $"{Data} {Requests}";
 
+    /// <summary>The load options for writing its keys. With --keys, small values may number millions.</summary>
+    public string PreloadOptions => $"{Data} --in-flight {(Data.StartsWith(Small, StringComparison.Ordinal) ? 256 : 16)}";
+
+    /// <summary>Applies --keys, if it is given and the workload has plain 100-byte values.</summary>
+    public CompareWorkload WithKeys(int? keys) =>
+        keys is not null && Data == Small ? this with { Data = $"{Small} --keys {keys}" } : this;
+
     /// <summary>Returns the workloads that --workloads selects. <paramref name="error"/> is null on success.</summary>
     public static IReadOnlyList<CompareWorkload> Choose(string? list, out string? error)
     {
