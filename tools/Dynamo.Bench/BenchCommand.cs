@@ -88,6 +88,12 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "LIST",
     };
 
+    private readonly Option<string> _engine = new Option<string>("--engine")
+    {
+        Description = "Storage engine for compare.",
+        DefaultValueFactory = static _ => "sqlite",
+    }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
+
     private readonly Option<string?> _stores = new("--stores")
     {
         Description = $"Comma-separated stores for peers. Default: {string.Join(',', PeersOptions.AllStores)}.",
@@ -116,7 +122,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside,
-            _workloads, _stores, _rows, _keys, _node, _load, _tool,
+            _workloads, _engine, _stores, _rows, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -191,6 +197,7 @@ internal sealed class BenchCommand : RootCommand
             Turns = turns,
             OtherBuilds = otherBuilds,
             Peers = peers,
+            Engine = parse.GetRequiredValue(_engine),
             Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.

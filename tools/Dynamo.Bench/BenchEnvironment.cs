@@ -59,6 +59,9 @@ internal sealed record BenchEnvironment
     /// <summary>The workloads of the compare scenario.</summary>
     public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 
+    /// <summary>The storage engine of the compare scenario.</summary>
+    public string Engine { get; init; } = "sqlite";
+
     /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>
     public IReadOnlyList<string> NodeSettings { get; init; } = [];
 

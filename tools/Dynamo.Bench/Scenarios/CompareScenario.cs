@@ -5,7 +5,7 @@ using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Compares this build with other builds on durable workloads, with all clusters running.</summary>
+/// <summary>Compares this build with other builds on the same workloads, with all clusters running.</summary>
 internal static class CompareScenario
 {
     private const int Nodes = 3;
@@ -28,7 +28,7 @@ internal static class CompareScenario
             {
                 var name = $"build{build}";
                 var own = env.Within(name) with { Programs = env.Programs with { Node = node } };
-                var fleet = await NodeFleet.Start(own, Nodes, "sqlite", cancel, name: name);
+                var fleet = await NodeFleet.Start(own, Nodes, env.Engine, cancel, name: name);
                 fleets.Add(fleet);
                 string[] client = [.. OurScenarios.Client(fleet), "--session", "true"];
                 subjects.Add((build, new LoadSession(own, name, fleet, client)));

@@ -76,7 +76,7 @@ internal sealed record Scenario(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
             WatchScenario.Round),
         new(
-            "compare", false, "the --workloads on SQLite, alternating between this build and each --beside build",
+            "compare", false, "the --workloads on one --engine, alternating between this build and each --beside build",
             CompareScenario.Round)
         {
             ComparesBuilds = true,
