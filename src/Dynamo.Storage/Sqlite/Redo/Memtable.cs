@@ -7,7 +7,8 @@ namespace Dynamo.Storage;
 /// Readers check the <see cref="Overlay"/> first, the memtable second and the database last, and a record moves in
 /// that direction by being added before it is removed. Only the writer thread changes the memtable, so the members that
 /// it alone calls read without the lock. Other threads read the log's files under the lock, which keeps a file from
-/// being reused meanwhile.
+/// being reused meanwhile. Changes also lock the partition's table, so that a key listing can hold that lock alone and
+/// does not delay the commits and reads of other partitions.
 /// </remarks>
 internal sealed class Memtable
 {
@@ -44,19 +45,18 @@ internal sealed class Memtable
         var versions = terms.Count > 0 ? IndexRows.VersionsOf(body) : 0;
         lock (_lock)
         {
-            if (EntryOf(id) is { } entry)
+            if (!_partitions.TryGetValue(id.Partition, out var table)) _partitions[id.Partition] = table = new();
+            if (table.TryGet(id.Key, out var entry)) entry.CountInSegment(-1);
+            else foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
+
+            var before = entry?.Terms ?? [];
+            if (before.Count + terms.Count > 0) _index.Change(id.Partition, id.Key, before, terms);
+            lock (table)
             {
-                entry.CountInSegment(-1);
-            }
-            else
-            {
-                foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
-                if (!_partitions.TryGetValue(id.Partition, out var table)) _partitions[id.Partition] = table = new();
-                table.Put(id.Key, entry = new Entry());
+                if (entry is null) table.Put(id.Key, entry = new Entry());
+                (entry.Row, entry.Terms, entry.Versions) = (row, terms, versions);
             }
 
-            if (entry.Terms.Count + terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, terms);
-            (entry.Row, entry.Terms, entry.Versions) = (row, terms, versions);
             entry.CountInSegment(1);
         }
     }
@@ -66,7 +66,8 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (!_partitions.TryGetValue(id.Partition, out var table) || table.Remove(id.Key) is not { } entry) return;
+            if (!_partitions.TryGetValue(id.Partition, out var table) || !table.TryGet(id.Key, out var entry)) return;
+            lock (table) table.Remove(id.Key);
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (table.Count == 0) _partitions.Remove(id.Partition);
             if (entry.Terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, []);
@@ -161,9 +162,12 @@ internal sealed class Memtable
     private List<(Key Key, bool IsDeleted)> Keys(
         PartitionId partition, Func<SortedKeyTable<Entry>, IEnumerable<(Key Key, Entry Item)>> select, long limit)
     {
-        lock (_lock)
+        SortedKeyTable<Entry>? table;
+        lock (_lock) table = _partitions.GetValueOrDefault(partition);
+        if (table is null) return [];
+        // A table that has been dropped meanwhile is empty, as its partition was at that moment.
+        lock (table)
         {
-            if (!_partitions.TryGetValue(partition, out var table)) return [];
             var entries = select(table).Take((int)Math.Min(limit, int.MaxValue));
             return [.. entries.Select(static entry => (entry.Key, entry.Item.Row.Size.IsDeleted))];
         }
