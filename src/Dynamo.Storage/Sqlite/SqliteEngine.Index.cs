@@ -9,7 +9,8 @@ public sealed partial class SqliteEngine
 
     /// <remarks>
     /// An index row whose record lacks the term is skipped and repaired in the background. A corrupt record keeps its
-    /// index rows until it is replaced; they are returned with <see cref="IndexRow.Versions"/> 0.
+    /// index rows until it is replaced; they are returned with <see cref="IndexRow.Versions"/> 0. While the record is
+    /// in the redo log, its rows come from the memtable and keep their versions.
     /// </remarks>
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit)
     {

@@ -16,7 +16,7 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
 
     private long IdleAt => _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
 
-    /// <summary>Returns the number of rows for a step that keeps ahead of batches of the given size.</summary>
+    /// <summary>Returns the rows for a step: enough to keep ahead of the batches, or more in an idle store.</summary>
     public int RowsPerStep(int batchSize, long now) =>
         batchSize == 0 && now >= IdleAt ? IdleRowsPerStep : Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
 
