@@ -94,6 +94,13 @@ internal sealed class BenchCommand : RootCommand
         DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
 
+    private readonly Option<int> _nodes = new("--nodes")
+    {
+        Description = "Nodes per cluster for compare: 3 to 9.",
+        DefaultValueFactory = static _ => 3,
+        HelpName = "N",
+    };
+
     private readonly Option<string?> _stores = new("--stores")
     {
         Description = $"Comma-separated stores for peers. Default: {string.Join(',', PeersOptions.AllStores)}.",
@@ -122,7 +129,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside,
-            _workloads, _engine, _stores, _rows, _keys, _node, _load, _tool,
+            _workloads, _engine, _nodes, _stores, _rows, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -171,6 +178,8 @@ internal sealed class BenchCommand : RootCommand
         if (turns is < 1 or > 1000) error = "--turns must be 1 to 1000.";
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
         if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
+        var nodes = parse.GetValue(_nodes);
+        if (nodes is < 3 or > 9) error = "--nodes must be 3 to 9.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];
@@ -198,6 +207,7 @@ internal sealed class BenchCommand : RootCommand
             OtherBuilds = otherBuilds,
             Peers = peers,
             Engine = parse.GetRequiredValue(_engine),
+            Nodes = nodes,
             Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],
             LongSeconds = isQuick ? 10 : 60,
             // Cloud disks have burst credits, so compared runs must start with the same balance.

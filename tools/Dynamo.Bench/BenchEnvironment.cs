@@ -62,6 +62,9 @@ internal sealed record BenchEnvironment
     /// <summary>The storage engine of the compare scenario.</summary>
     public string Engine { get; init; } = "sqlite";
 
+    /// <summary>The size of each cluster in the compare scenario.</summary>
+    public int Nodes { get; init; } = 3;
+
     /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>
     public IReadOnlyList<string> NodeSettings { get; init; } = [];
 

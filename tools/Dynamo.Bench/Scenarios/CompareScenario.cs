@@ -8,8 +8,6 @@ namespace Dynamo.Bench.Scenarios;
 /// <summary>Compares this build with other builds on the same workloads, with all clusters running.</summary>
 internal static class CompareScenario
 {
-    private const int Nodes = 3;
-
     /// <summary>Returns the ratios of this build to each of the other builds.</summary>
     public static IEnumerable<Comparison> Comparisons(IEnumerable<CompareWorkload> workloads, int otherBuilds) =>
         from workload in workloads
@@ -28,7 +26,7 @@ internal static class CompareScenario
             {
                 var name = $"build{build}";
                 var own = env.Within(name) with { Programs = env.Programs with { Node = node } };
-                var fleet = await NodeFleet.Start(own, Nodes, env.Engine, cancel, name: name);
+                var fleet = await NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
                 fleets.Add(fleet);
                 string[] client = [.. OurScenarios.Client(fleet), "--session", "true"];
                 subjects.Add((build, new LoadSession(own, name, fleet, client)));
