@@ -6,6 +6,8 @@ namespace Dynamo.Testing;
 /// <summary>Allocates unused ports on 127.0.0.1.</summary>
 /// <remarks>
 /// The ports are below the ephemeral range; otherwise an outgoing connection could take one before the node binds it.
+/// A port is unbound until its node starts and while the node is stopped, and test projects run in parallel. A process
+/// therefore reserves each port until it exits, by locking the byte at that offset of a shared file.
 /// </remarks>
 public static class FreePorts
 {
@@ -14,6 +16,10 @@ public static class FreePorts
 
     private const int First = 12_000;
     private static readonly SortedSet<int> s_allocated = [];
+
+    private static readonly FileStream s_reservations = new(
+        Path.Combine(Path.GetTempPath(), $"dynamo-test-ports-{Environment.UserName}.lock"),
+        FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
 
     /// <summary>Returns free ports. No port is returned twice in one process.</summary>
     public static int[] Next(int count) => [.. Enumerable.Range(0, count).Select(static _ => Find(1, [0]))];
@@ -31,10 +37,25 @@ public static class FreePorts
             var ports = Enumerable.Range(first, count).SelectMany(port => offsets.Select(offset => port + offset)).ToList();
             lock (s_allocated)
             {
-                if (ports.Exists(s_allocated.Contains) || !ports.TrueForAll(IsFree)) continue;
+                // Reserve before probing, because even a probe can keep another process's node from binding the port.
+                if (ports.Exists(s_allocated.Contains) || !ports.TrueForAll(TryReserve) || !ports.TrueForAll(IsFree)) continue;
                 s_allocated.UnionWith(ports);
                 return first;
             }
+        }
+    }
+
+    private static bool TryReserve(int port)
+    {
+        try
+        {
+            // .NET has no byte-range locks on macOS.
+            if (!OperatingSystem.IsMacOS()) s_reservations.Lock(port, 1);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
         }
     }
 
