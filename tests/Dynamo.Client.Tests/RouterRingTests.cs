@@ -80,6 +80,19 @@ public sealed class RouterRingTests
         Assert.NotEqual(newcomer, Assert.Single(driver.Sent).To);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("akka.tcp://dynamo@10.0.0.6:9001", false)]
+    public void The_ring_is_refreshed_early_if_it_lacks_a_new_members_address(string address, bool isRefreshed)
+    {
+        var driver = new RouterDriver();
+        var newcomer = new NodeId("node6");
+        var joined = WithOneMore(driver.Founding, newcomer, RouterDriver.Cart);
+        driver.Ring(joined with { Nodes = joined.Nodes.SetItem(5, new RingSnapshot.Node(newcomer, address, Reachable: false)) });
+        driver.Advance(TimeSpan.FromSeconds(1.5));
+        Assert.Equal(isRefreshed, driver.RingRequests.Exists(node => node != newcomer));
+    }
+
     [Fact]
     public void An_unresponsive_node_triggers_an_immediate_refresh()
     {

@@ -48,8 +48,10 @@ internal sealed partial class RequestRouter
         _unansweredRefreshes = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
         var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
-        _nextRefresh =
-            now + (mayUpgrade && _settings.RingRefresh > FastRefreshInterval ? FastRefreshInterval : _settings.RingRefresh);
+        // The sender may learn that a node has joined before it learns that node's address.
+        var lacksAddress = snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });
+        _nextRefresh = now
+            + (mayUpgrade || lacksAddress ? Shorter(FastRefreshInterval, _settings.RingRefresh) : _settings.RingRefresh);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
             if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
