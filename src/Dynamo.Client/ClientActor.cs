@@ -32,8 +32,7 @@ internal sealed partial class ClientActor : UntypedActor
     private readonly ClientStatus _status;
     private readonly RequestRouter _router;
     private readonly List<RouterEffect> _effects = [];
-    private readonly SortedDictionary<NodeId, NodeOutbox> _outboxes = [];
-    private readonly Dictionary<Address, NodeId> _nodesByAddress = [];
+    private readonly NodeEndpoints _endpoints;
     private readonly List<(NodeId Node, NodeOutbox Outbox)> _outboxesToFlush = [];
     private readonly WireWriter _writer = new(Outbox.FullBytes + 4096);
     private readonly ChunkAssembler<IActorRef> _assembler =
@@ -78,6 +77,7 @@ internal sealed partial class ClientActor : UntypedActor
         {
             OpenAkkaChannel = _privateSystem.ChannelTo,
         };
+        _endpoints = new NodeEndpoints(_connections);
         if (options.FallbackContacts.Count == 0) return;
         var fallbackOptions = options with { Contacts = options.FallbackContacts, FallbackContacts = [] };
         var fallbackContacts = fallbackOptions.ValidateAndParseContacts();
@@ -152,7 +152,7 @@ internal sealed partial class ClientActor : UntypedActor
                 OnDialled(dialled, now);
                 break;
             case ClientConnectionClosed ended:
-                OnConnectionClosed(ended.Connection, now);
+                foreach (var node in _endpoints.OnClosed(ended.Connection)) _router.OnConnectionLost(node, now, _effects);
                 break;
             case TimerTick:
                 _timerDeadline = Instant.Never;
@@ -200,7 +200,7 @@ internal sealed partial class ClientActor : UntypedActor
                     _localChannel.TrySend(_router.AskForRing());
                     break;
                 case RouterEffect.AskRing ask:
-                    RequestRingFrom(_outboxes[ask.Node]);
+                    _endpoints.RequestRing(ask.Node, _router.AskForRing(), _clock.Now);
                     break;
                 case RouterEffect.AskContacts when _options.UseClusterClient:
                     _privateSystem.AskReceptionists([.. _contacts.Select(static c => c.Address)], _router.AskForRing());
@@ -233,18 +233,9 @@ internal sealed partial class ClientActor : UntypedActor
             _log.Warning("The fallback cluster is unreachable too. Requests wait for either cluster.");
     }
 
-    // Requests the ring at each of the node's endpoints, since a preferred one may have become reachable.
-    private void RequestRingFrom(NodeOutbox outbox)
-    {
-        var request = _router.AskForRing();
-        if (outbox.RingEndpoint is { } ringEndpoint) _connections.RequestRing(ringEndpoint, request, _clock.Now);
-        if (outbox.ContactEndpoint is { } contact && outbox.ActiveEndpoint != outbox.RingEndpoint)
-            _connections.RequestRing(contact, request, _clock.Now);
-    }
-
     private void Enqueue(NodeId node, RouterEffect.Send send)
     {
-        var outbox = _outboxes[node];
+        var outbox = _endpoints[node];
         if (outbox.IsEmpty) _outboxesToFlush.Add((node, outbox));
         outbox.Add(send.Correlation, send.Request);
         if (outbox.IsFull)
@@ -324,8 +315,6 @@ internal sealed partial class ClientActor : UntypedActor
         public static readonly TimerTick Instance = new();
     }
 
-    // Node addresses, and the connection that is used for each node.
-
     private void OnRing(RingSnapshot snapshot, Instant now)
     {
         if (_router.Founding is { } founding && founding != snapshot.Founding)
@@ -341,70 +330,19 @@ internal sealed partial class ClientActor : UntypedActor
         // A ring from a node in this actor system has not passed through a connection, which would add the node's name.
         if (_localChannel?.IsGateway(Sender) == true) snapshot = snapshot with { Teller = _localChannel.Node };
         // An older ring may have outdated addresses.
-        if (snapshot.Version >= _router.RingVersion) UpdateAddresses(snapshot);
-        if (_localChannel is { } local && local.IsGateway(Sender))
-        {
-            Bind(local.Node, _contacts[0], now);
-        }
-        else if (Sender is ClientConnection connection)
-        {
-            connection.Node = snapshot.Teller;
-            Bind(connection.Node, connection.Endpoint!, now);
-        }
-        else if (_nodesByAddress.TryGetValue(Sender.Path.Address, out var node) && _outboxes[node].RingEndpoint is { } ringEndpoint)
-        {
-            ringEndpoint.RespondsOverAkka = true;
-            Bind(node, ringEndpoint, now);
-        }
-
+        if (snapshot.Version >= _router.RingVersion) _endpoints.Update(snapshot);
+        if (_localChannel is { } local && local.IsGateway(Sender)) _endpoints.Bind(local.Node, _contacts[0], now);
+        else if (Sender is ClientConnection connection) _endpoints.OnRing(snapshot.Teller, connection, now);
+        else _endpoints.OnRing(Sender.Path.Address, now);
         _router.OnRing(SendingNode(), snapshot, now, _effects);
-    }
-
-    private void UpdateAddresses(RingSnapshot snapshot)
-    {
-        foreach (var node in snapshot.Nodes)
-        {
-            if (!_outboxes.TryGetValue(node.Id, out var outbox)) _outboxes.Add(node.Id, outbox = new NodeOutbox());
-            // Nodes may spell the same address differently, so keep the current one while the node responds there.
-            if (outbox.RingEndpoint is { IsOpen: true, AwaitingResponseSince: null }) continue;
-            if (!Address.TryParse(node.Address, out var address) || address == outbox.RingEndpoint?.Address) continue;
-            if (Contact.Parse(node.Address) is not { } contact) continue;
-            if (outbox.RingEndpoint is { } former) _nodesByAddress.Remove(former.Address);
-            outbox.RingEndpoint = new EndpointState(contact, address);
-            _nodesByAddress[address] = node.Id;
-        }
-    }
-
-    // Records that the node responded at an endpoint. Its ring address is preferred to a contact, which may add a hop.
-    private void Bind(NodeId node, EndpointState endpoint, Instant now)
-    {
-        if (!_outboxes.TryGetValue(node, out var outbox)) return;
-        endpoint.AwaitingResponseSince = null;
-        // If a contact resolved to the node's ring address, its connection serves as that address's connection.
-        if (endpoint != outbox.RingEndpoint && outbox.RingEndpoint is { IsOpen: false } ringEndpoint
-            && ringEndpoint.Contact.IsAt(endpoint.Channel?.RemoteEndPoint))
-        {
-            ringEndpoint.Channel = endpoint.Channel;
-            endpoint = ringEndpoint;
-        }
-
-        if (endpoint != outbox.RingEndpoint) outbox.ContactEndpoint = endpoint;
-        if (outbox.ActiveEndpoint == endpoint || (outbox.ActiveEndpoint is { IsOpen: true } && endpoint != outbox.RingEndpoint)) return;
-        if (outbox.ActiveEndpoint is { } former && former != outbox.ContactEndpoint) _connections.Retire(former.Channel, now);
-        outbox.ActiveEndpoint = endpoint;
     }
 
     private void OnDialled(DialResult dialled, Instant now)
     {
-        var endpoint = dialled.Endpoint;
-        var wasUnresponsive = endpoint is { IsOpen: true, AwaitingResponseSince: not null };
-        _connections.OnDialled(dialled, _router.AskForRing(), now);
-        if (wasUnresponsive && dialled.Connection is not null)
-        {
-            foreach (var (node, _) in _outboxes.Where(o => o.Value.ActiveEndpoint == endpoint))
-                _router.OnReconnected(node, now, _effects);
-        }
+        foreach (var node in _endpoints.OnDialled(dialled, _router.AskForRing(), now))
+            _router.OnReconnected(node, now, _effects);
 
+        var endpoint = dialled.Endpoint;
         if (dialled.Error is { ClosedEndpoints: not null } closed)
         {
             Warn($"Cannot connect to {endpoint.Contact}: {closed.Message}. "
@@ -419,26 +357,13 @@ internal sealed partial class ClientActor : UntypedActor
         _router.ContactErrors = string.Concat(failing.Select(static c => $" {c.Contact}: {c.LastFailure!.Message}."));
     }
 
-    private void OnConnectionClosed(ClientConnection connection, Instant now)
-    {
-        foreach (var (node, outbox) in _outboxes)
-        {
-            if (outbox.ActiveEndpoint?.Channel != connection) continue;
-            outbox.ActiveEndpoint = null;
-            _router.OnConnectionLost(node, now, _effects);
-        }
-    }
-
     // Returns the node that sent the current message. Returns default if the message came through a receptionist, or
     // arrived late from a node that no longer has an open connection.
     private NodeId SendingNode()
     {
         if (_localChannel is { } local && local.IsGateway(Sender)) return local.Node;
-        if (Sender is not ClientConnection connection)
-            return Sender is { } sender ? _nodesByAddress.GetValueOrDefault(sender.Path.Address) : default;
-        if (connection.Endpoint!.Channel == connection) connection.Endpoint.AwaitingResponseSince = null;
-        return _outboxes.TryGetValue(connection.Node, out var outbox) && outbox.ActiveEndpoint is { IsOpen: true }
-            ? connection.Node : default;
+        if (Sender is ClientConnection connection) return _endpoints.OnMessage(connection);
+        return Sender is { } sender ? _endpoints.NodeAt(sender.Path.Address) : default;
     }
 
     private static string NameOf(Founding founding) => $"{founding.ClusterName} ({founding.ClusterId})";

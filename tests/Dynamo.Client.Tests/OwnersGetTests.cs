@@ -137,6 +137,8 @@ public sealed class OwnersGetTests : IAsyncLifetime
         var client = DynamoClient.Start(system, new DynamoClientOptions
         {
             Contacts = [$"{contact.Host}:{contact.Port}"], RingRefresh = TimeSpan.FromHours(1), CoordinateGets = true,
+            // A put that is resent after a stall may be stored twice, as two siblings.
+            Resend = ResendPolicy.Never,
         });
         var number = 0;
         await PutAndGet();
@@ -163,7 +165,8 @@ public sealed class OwnersGetTests : IAsyncLifetime
             for (var i = 0; i < 20; i++)
             {
                 var before = await client.Get("b", $"k{i}");
-                Assert.True((await client.Put("b", $"k{i}", System.Text.Encoding.UTF8.GetBytes(text), before.Context)).IsSuccess);
+                var put = await client.Put("b", $"k{i}", System.Text.Encoding.UTF8.GetBytes(text), before.Context);
+                Assert.True(put.IsSuccess, put.Outcome.Message);
                 Assert.Equal(text, (await client.Get("b", $"k{i}")).Text);
             }
         }

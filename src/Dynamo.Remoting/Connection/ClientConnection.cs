@@ -49,8 +49,8 @@ internal sealed class ClientConnection : MinimalActorRef, INodeChannel, IDisposa
 
     public IPEndPoint? RemoteEndPoint { get; }
 
-    /// <summary>The endpoint that was dialled. Set on the client side only.</summary>
-    public EndpointState? Endpoint { get; init; }
+    /// <summary>The endpoint that uses this connection. Set on the client side only.</summary>
+    public EndpointState? Endpoint { get; set; }
 
     /// <summary>Turns chunks into <see cref="ClientReplies"/> as they are read. Set on the client side only.</summary>
     public ResponseAssembler? Assembler { private get; init; }

@@ -38,6 +38,18 @@ internal sealed class EndpointState(Contact contact, Address address)
 
     /// <summary>The time of the oldest unanswered ring request; null if there is none.</summary>
     public Instant? AwaitingResponseSince { get; set; }
+
+    /// <summary>Takes over the connection of another endpoint that leads to the same host and port.</summary>
+    /// <remarks>
+    /// Two endpoints must not share a connection. Responses are credited to only one of them, so the other would
+    /// consider the connection unresponsive and replace it, and the requests in flight would be sent twice.
+    /// </remarks>
+    public void TakeConnectionOf(EndpointState other)
+    {
+        (Channel, AwaitingResponseSince) = (other.Channel, other.AwaitingResponseSince);
+        (other.Channel, other.AwaitingResponseSince) = (null, null);
+        if (Channel is ClientConnection connection) connection.Endpoint = this;
+    }
 }
 
 /// <summary>A two-way message channel to a node.</summary>

@@ -60,12 +60,16 @@ internal sealed class NodeConnections
     public void RequestRing(EndpointState endpoint, RingRequest request, Instant now)
     {
         // When a host or an address disappears, a connection fails without closing. Only a new one reveals that.
-        var isUnresponsive = endpoint.AwaitingResponseSince is { } since && now - since >= _responseTimeout;
-        if (!endpoint.IsOpen || isUnresponsive || endpoint.Channel is not ClientConnection) Dial(endpoint, now);
+        if (!endpoint.IsOpen || IsUnresponsive(endpoint, now) || endpoint.Channel is not ClientConnection)
+            Dial(endpoint, now);
         if (!endpoint.IsOpen) return;
         endpoint.AwaitingResponseSince ??= now;
         endpoint.Channel!.TrySend(request);
     }
+
+    /// <summary>Returns whether an endpoint's open channel has left a ring request unanswered for too long.</summary>
+    public bool IsUnresponsive(EndpointState endpoint, Instant now) =>
+        endpoint is { IsOpen: true, AwaitingResponseSince: { } since } && now - since >= _responseTimeout;
 
     /// <summary>Handles the result of a connection attempt.</summary>
     public void OnDialled(DialResult dialled, RingRequest request, Instant now)
