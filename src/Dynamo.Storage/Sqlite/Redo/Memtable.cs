@@ -7,8 +7,7 @@ namespace Dynamo.Storage;
 /// Readers check the <see cref="Overlay"/> first, the memtable second and the database last, and a record moves in
 /// that direction by being added before it is removed. Only the writer thread changes the memtable, so the members that
 /// it alone calls read without the lock. Other threads read the log's files under the lock, which keeps a file from
-/// being reused meanwhile. Changes also lock the partition's table, so that a key listing can hold that lock alone and
-/// does not delay the commits and reads of other partitions.
+/// being reused meanwhile.
 /// </remarks>
 internal sealed class Memtable
 {
@@ -16,24 +15,18 @@ internal sealed class Memtable
     private const int RecordsPerLock = 32;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<PartitionId, SortedKeyTable<Entry>> _partitions = [];
+    private readonly LoggedRowTable _rows = new();
+    private readonly Dictionary<PartitionId, int> _rowCounts = [];
+    private readonly Dictionary<RecordRow, IndexedRecord> _indexed = [];
     private readonly MemoryIndex _index = new();
     private readonly List<Snapshot> _snapshots = [];
 
     /// <summary>Returns a row's entry, or null if it has none. For the writer thread.</summary>
-    public LoggedRow? Find(RecordRow id) => EntryOf(id)?.Row;
+    public LoggedRow? Find(RecordRow id) => _rows.Find(id);
 
     /// <summary>Returns the entries in key order after a row, or all for null. For the writer thread.</summary>
-    public IEnumerable<(RecordRow Id, LoggedRow Row)> After(RecordRow? after)
-    {
-        var first = after?.Partition.Index ?? int.MinValue;
-        foreach (var partition in _partitions.Keys.Where(partition => partition.Index >= first).Order())
-        {
-            var range = new KeyRange(null, partition.Index == first ? after?.Key : null);
-            foreach (var (key, entry) in _partitions[partition].In(range))
-                yield return (new RecordRow(partition, key), entry.Row);
-        }
-    }
+    public IEnumerable<(RecordRow Id, LoggedRow Row)> After(RecordRow? after) =>
+        _rows.From(after?.Partition ?? new PartitionId(int.MinValue), after?.Key).SkipWhile(entry => entry.Id == after);
 
     /// <summary>Adds or replaces a row's entry.</summary>
     /// <param name="id">The row.</param>
@@ -42,22 +35,19 @@ internal sealed class Memtable
     /// <param name="body">The encoded record, which is not kept.</param>
     public void Put(RecordRow id, LoggedRow row, IReadOnlyList<IndexedTerm> terms, ReadOnlySpan<byte> body)
     {
-        var versions = terms.Count > 0 ? IndexRows.VersionsOf(body) : 0;
+        var indexed = terms.Count > 0 ? new IndexedRecord(terms, IndexRows.VersionsOf(body)) : null;
         lock (_lock)
         {
-            if (!_partitions.TryGetValue(id.Partition, out var table)) _partitions[id.Partition] = table = new();
-            if (table.TryGet(id.Key, out var entry)) entry.CountInSegment(-1);
-            else foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
-
-            var before = entry?.Terms ?? [];
-            if (before.Count + terms.Count > 0) _index.Change(id.Partition, id.Key, before, terms);
-            lock (table)
+            var replaced = _rows.Put(id, row);
+            if (replaced is null)
             {
-                if (entry is null) table.Put(id.Key, entry = new Entry());
-                (entry.Row, entry.Terms, entry.Versions) = (row, terms, versions);
+                _rowCounts[id.Partition] = _rowCounts.GetValueOrDefault(id.Partition) + 1;
+                foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
             }
 
-            entry.CountInSegment(1);
+            var replacedTerms = ChangeTerms(id, indexed);
+            replaced?.Segment.AddLive(-1, -replacedTerms);
+            row.Segment.AddLive(1, terms.Count);
         }
     }
 
@@ -66,12 +56,10 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (!_partitions.TryGetValue(id.Partition, out var table) || !table.TryGet(id.Key, out var entry)) return;
-            lock (table) table.Remove(id.Key);
+            if (_rows.Remove(id) is not { } removed) return;
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
-            if (table.Count == 0) _partitions.Remove(id.Partition);
-            if (entry.Terms.Count > 0) _index.Change(id.Partition, id.Key, entry.Terms, []);
-            entry.CountInSegment(-1);
+            if (--_rowCounts[id.Partition] == 0) _rowCounts.Remove(id.Partition);
+            removed.Segment.AddLive(-1, -ChangeTerms(id, null));
         }
     }
 
@@ -81,8 +69,8 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (EntryOf(id) is not { } entry) return null;
-            return entry.Row.Read() is { } stored
+            if (_rows.Find(id) is not { } row) return null;
+            return row.Read() is { } stored
                 ? new StoreRead(StoreReadStatus.Found, stored)
                 : new StoreRead(StoreReadStatus.Corrupt);
         }
@@ -91,16 +79,21 @@ internal sealed class Memtable
     /// <summary>Returns the partitions that have entries.</summary>
     public List<PartitionId> Partitions()
     {
-        lock (_lock) return [.. _partitions.Keys];
+        lock (_lock) return [.. _rowCounts.Keys];
     }
 
     /// <summary>Returns the first keys of a range, and whether they are deleted.</summary>
-    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) =>
-        Keys(partition, table => table.In(range), limit);
+    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) => Keys(limit, last =>
+    {
+        var rest = last is null ? range : range with { After = last, Start = last };
+        lock (_lock) return _rows.CopyStartOf(partition, rest).In(partition, rest);
+    });
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
-    public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
-        Keys(partition, table => table.Before(before), limit);
+    public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) => Keys(limit, last =>
+    {
+        lock (_lock) return _rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before);
+    });
 
     /// <summary>Returns the first records of a range: a full page and one more. A corrupt record is null.</summary>
     /// <param name="partition">The partition.</param>
@@ -118,14 +111,14 @@ internal sealed class Memtable
         {
             lock (_lock)
             {
-                if (!_partitions.TryGetValue(partition, out var table)) return page;
                 var start = page.Count;
-                foreach (var (key, entry) in table.In(range).Where(row => !skipped.Contains(row.Key)).Take(RecordsPerLock))
+                var rows = _rows.In(partition, range).Where(entry => !skipped.Contains(entry.Id.Key));
+                foreach (var (id, row) in rows.Take(RecordsPerLock))
                 {
-                    var stored = entry.Row.Read();
-                    page.Add((key, stored));
+                    var stored = row.Read();
+                    page.Add((id.Key, stored));
                     if (count >= limit || bytes >= maxBytes) return page;
-                    if (stored is not null) (count, bytes) = (count + 1, bytes + entry.Row.BodyBytes);
+                    if (stored is not null) (count, bytes) = (count + 1, bytes + row.BodyBytes);
                 }
 
                 if (page.Count - start < RecordsPerLock) return page;
@@ -153,28 +146,35 @@ internal sealed class Memtable
 
         IndexRow RowOf(MemoryIndex.Entry match)
         {
-            var entry = EntryOf(new RecordRow(match.Partition, match.Key))!;
-            var expiry = entry.ExpiryOf(range.Field, match.Place.Term.Span);
-            return new IndexRow(match.Place, match.Partition, entry.Versions, expiry);
+            var record = _indexed[new RecordRow(match.Partition, match.Key)];
+            var expiry = record.ExpiryOf(range.Field, match.Place.Term.Span);
+            return new IndexRow(match.Place, match.Partition, record.Versions, expiry);
         }
     }
 
-    private List<(Key Key, bool IsDeleted)> Keys(
-        PartitionId partition, Func<SortedKeyTable<Entry>, IEnumerable<(Key Key, Entry Item)>> select, long limit)
+    // Collects keys from copies of one page each. Only copying needs the lock, so long listings do not delay commits.
+    private static List<(Key Key, bool IsDeleted)> Keys(
+        long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> pageFollowing)
     {
-        SortedKeyTable<Entry>? table;
-        lock (_lock) table = _partitions.GetValueOrDefault(partition);
-        if (table is null) return [];
-        // A table that has been dropped meanwhile is empty, as its partition was at that moment.
-        lock (table)
+        List<(Key Key, bool IsDeleted)> keys = [];
+        for (var count = -1; count < keys.Count && keys.Count < limit;)
         {
-            var entries = select(table).Take((int)Math.Min(limit, int.MaxValue));
-            return [.. entries.Select(static entry => (entry.Key, entry.Item.Row.Size.IsDeleted))];
+            count = keys.Count;
+            var entries = pageFollowing(count == 0 ? null : keys[^1].Key).Take((int)Math.Min(limit - count, int.MaxValue));
+            keys.AddRange(entries.Select(static entry => (entry.Id.Key, entry.Row.Size.IsDeleted)));
         }
+
+        return keys;
     }
 
-    private Entry? EntryOf(RecordRow id) =>
-        _partitions.TryGetValue(id.Partition, out var table) && table.TryGet(id.Key, out var entry) ? entry : null;
+    // Sets or clears a row's index terms, and returns how many it had.
+    private int ChangeTerms(RecordRow id, IndexedRecord? record)
+    {
+        var before = _indexed.Remove(id, out var replaced) ? replaced.Terms : [];
+        if (record is not null) _indexed.Add(id, record);
+        if (record is not null || before.Count > 0) _index.Change(id.Partition, id.Key, before, record?.Terms ?? []);
+        return before.Count;
+    }
 
     /// <summary>The memtable's matches for an index query, and the set of rows that it had at the same time.</summary>
     /// <remarks>
@@ -189,7 +189,7 @@ internal sealed class Memtable
 
         public bool Contains(RecordRow id)
         {
-            lock (memtable._lock) return _hadEntry.TryGetValue(id, out var had) ? had : memtable.EntryOf(id) is not null;
+            lock (memtable._lock) return _hadEntry.TryGetValue(id, out var had) ? had : memtable.Find(id) is not null;
         }
 
         public void Dispose()
@@ -200,23 +200,9 @@ internal sealed class Memtable
         internal void Changing(RecordRow id, bool hasEntry) => _hadEntry.TryAdd(id, hasEntry);
     }
 
-    // An overwrite changes the entry in place, so a hot key creates no long-lived garbage.
-    private sealed class Entry
+    /// <summary>The index terms of a record that has any, and its <see cref="IndexRow.Versions"/>.</summary>
+    private sealed record IndexedRecord(IReadOnlyList<IndexedTerm> Terms, ulong Versions)
     {
-        public LoggedRow Row { get; set; }
-
-        public IReadOnlyList<IndexedTerm> Terms { get; set; } = [];
-
-        /// <summary>The <see cref="IndexRow.Versions"/> of the record, if it has terms.</summary>
-        public ulong Versions { get; set; }
-
-        /// <summary>Adds the entry to its segment's counts for 1, or subtracts it for -1.</summary>
-        public void CountInSegment(int sign)
-        {
-            Row.Segment.LiveRows += sign;
-            Row.Segment.LiveTerms += sign * Terms.Count;
-        }
-
         /// <summary>Returns the expiry of one of the record's terms.</summary>
         public long ExpiryOf(string field, ReadOnlySpan<byte> term)
         {

@@ -21,10 +21,13 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
     public bool IsSealed { get; set; }
 
     /// <summary>The number of <see cref="Memtable"/> entries that refer to the segment.</summary>
-    public int LiveRows { get; set; }
+    public int LiveRows { get; private set; }
 
     /// <summary>The number of index terms that those entries have.</summary>
-    public int LiveTerms { get; set; }
+    public int LiveTerms { get; private set; }
+
+    /// <summary>Adds to <see cref="LiveRows"/> and <see cref="LiveTerms"/>. The amounts may be negative.</summary>
+    public void AddLive(int rows, int terms) => (LiveRows, LiveTerms) = (LiveRows + rows, LiveTerms + terms);
 
     /// <summary>Returns a number that identifies an offset in this segment and orders it among all segments.</summary>
     public long PositionOf(int offset) => ((long)number << 32) | (uint)offset;

@@ -1,0 +1,108 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage.Tests;
+
+/// <summary>The memtable's lookups and scans, while its pages split and merge.</summary>
+public sealed class MemtableTests : IDisposable
+{
+    private static readonly PartitionId P0 = new(0);
+    private static readonly Comparer<RecordRow> RowOrder =
+        Comparer<RecordRow>.Create(static (x, y) => (x.Partition, x.Key).CompareTo((y.Partition, y.Key)));
+
+    private readonly TempFolder _folder = new();
+    private readonly RedoSegment[] _segments;
+
+    public MemtableTests()
+    {
+        Directory.CreateDirectory(_folder.Path);
+        _segments = [.. Enumerable.Range(0, RedoFile.Count)
+            .Select(slot => new RedoSegment(slot + 1, new RedoFile(_folder.Database, slot), salt: 0))];
+    }
+
+    public void Dispose()
+    {
+        foreach (var segment in _segments) segment.File.Dispose();
+        _folder.Dispose();
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 5)]
+    [InlineData(3, 90)]
+    public void Random_changes_give_the_same_results_as_a_sorted_dictionary(int seed, int percentOfLongKeys)
+    {
+        var random = new Random(seed);
+        RecordRow[] ids = [.. Enumerable.Range(0, percentOfLongKeys > 50 ? 300 : 3000).Select(RandomId)];
+        var (memtable, model) = (new Memtable(), new SortedDictionary<RecordRow, LoggedRow>(RowOrder));
+        // The memtable grows and shrinks twice, and ends empty.
+        foreach (var percentOfPuts in (int[])[90, 5, 70, 0])
+        {
+            for (var step = 0; step < 4 * ids.Length; step++)
+            {
+                var id = ids[percentOfPuts == 0 ? step % ids.Length : random.Next(ids.Length)];
+                Assert.Equal(model.TryGetValue(id, out var row) ? row : null, memtable.Find(id));
+                if (random.Next(100) < percentOfPuts) memtable.Put(id, model[id] = RandomRow(random), [], []);
+                else if (model.Remove(id)) memtable.Remove(id);
+                if (step % 100 == 0) AssertScans(memtable, model, id, limit: random.Next(1, 500));
+            }
+        }
+
+        Assert.Empty(memtable.After(null));
+
+        RecordRow RandomId(int number)
+        {
+            var padding = random.Next(100) < percentOfLongKeys ? Key.MaxNameBytes - 4 - random.Next(2) * 2000 : 0;
+            var name = $"{number}{new string('x', padding)}";
+            var key = random.Next(3) switch
+            {
+                0 => Key.Of("b", name),
+                1 => Key.Of("type", "bü", name),
+                _ => Key.Of(new string('c', padding > 0 ? Key.MaxBucketBytes : 2), name),
+            };
+            return new RecordRow(new PartitionId(random.Next(3) * 300), key);
+        }
+    }
+
+    [Fact]
+    public void The_keys_that_remain_after_a_flush_share_few_pages()
+    {
+        var (table, random) = (new LoggedRowTable(), new Random(1));
+        RecordRow[] ids = [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
+        foreach (var id in ids) table.Put(id, RandomRow(random));
+        foreach (var (index, id) in ids.Index())
+            if (index % 100 != 0) table.Remove(id);
+
+        var (pages, keys) = (0, new List<Key>());
+        for (; keys.Count < 200 && pages < 200; pages++)
+        {
+            var rest = new KeyRange(null, keys.LastOrDefault());
+            keys.AddRange(table.CopyStartOf(P0, rest).In(P0, rest).Select(static entry => entry.Id.Key));
+        }
+
+        Assert.Equal(200, keys.Count);
+        Assert.InRange(pages, 1, 4);
+    }
+
+    private void AssertScans(Memtable memtable, SortedDictionary<RecordRow, LoggedRow> model, RecordRow at, int limit)
+    {
+        Assert.Equal(model.Select(static entry => (entry.Key, entry.Value)), memtable.After(null));
+        Assert.Equal(model.Keys.Where(id => RowOrder.Compare(id, at) > 0), memtable.After(at).Select(static entry => entry.Id));
+        Assert.Equal(model.Keys.Select(static id => id.Partition).Distinct(), memtable.Partitions().Order());
+        Assert.All(_segments, segment => Assert.Equal(model.Values.Count(row => row.Segment == segment), segment.LiveRows));
+
+        List<(Key Key, bool IsDeleted)> keys = [.. model.Where(entry => entry.Key.Partition == at.Partition)
+            .Select(static entry => (entry.Key.Key, entry.Value.Size.IsDeleted))];
+        foreach (var (bucket, after) in ((string?, Key?)[])[(null, null), (null, at.Key), (at.Key.Bucket, null), ("cc", at.Key)])
+        {
+            var expected = keys.Where(row => (bucket is null || row.Key.Bucket == bucket) && row.Key.CompareTo(after) > 0);
+            Assert.Equal(expected.Take(limit), memtable.Keys(at.Partition, new KeyRange(bucket, after), limit));
+        }
+
+        var before = keys.Where(row => row.Key.Bucket == at.Key.Bucket && row.Key.CompareTo(at.Key) < 0).Reverse();
+        Assert.Equal(before.Take(limit), memtable.KeysBefore(at.Partition, at.Key, limit));
+    }
+
+    private LoggedRow RandomRow(Random random) => new(
+        _segments[random.Next(_segments.Length)], random.Next(), random.Next(), (uint)random.NextInt64(),
+        (ulong)random.NextInt64(), (ulong)random.NextInt64(), (RowKind)random.Next(3));
+}
