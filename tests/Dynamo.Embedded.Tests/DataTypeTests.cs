@@ -8,7 +8,6 @@ public class DataTypeTests
 {
     private static readonly DataPath Items = DataPath.Root(DataKind.Set), Root = DataPath.Root(DataKind.Map);
     private static readonly Key Cart = Key.OfData("default", "carts", "alice");
-    private static readonly PutOptions One = new() { W = QuorumSize.One };
 
     [Fact]
     public async Task A_set_contains_the_elements_added_and_not_removed()
@@ -35,7 +34,8 @@ public class DataTypeTests
         var seen = ((Found)await left.Execute(new GetRequest(Cart, GetOptions.None))).Context;
         cluster.Partition(["node1"], ["node2", "node3"]);
         await Update(right, new DataUpdate(DataKind.Set).Add(Items, "milk"u8));
-        await Update(left, new DataUpdate(DataKind.Set).Remove(Items, "milk"u8).Remove(Items, "bread"u8), seen);
+        await UpdateInMinority(
+            left, new DataUpdate(DataKind.Set).Remove(Items, "milk"u8).Remove(Items, "bread"u8), seen);
         cluster.Heal();
         // Only node1 has acknowledged the removal.
         foreach (var node in (Http.INodePort[])[left, right]) await EmbeddedClusterTests.Until(async () => await Elements(node) == "milk");
@@ -60,7 +60,8 @@ public class DataTypeTests
         Assert.Equal("a", Text(Assert.Single(map[DataKind.Set, "tags"u8]!.Elements)));
 
         cluster.Partition(["node1"], ["node2", "node3"]);
-        await Update(node, new DataUpdate(DataKind.Map).Remove(home).Switch(Root.Field(DataKind.Flag, "vip"u8), false));
+        await UpdateInMinority(
+            node, new DataUpdate(DataKind.Map).Remove(home).Switch(Root.Field(DataKind.Flag, "vip"u8), false));
         await Update(cluster["node2"].Port, new DataUpdate(DataKind.Map).Assign(city, "Bergen"u8));
         cluster.Heal();
         await EmbeddedClusterTests.Until(async () =>
@@ -82,7 +83,7 @@ public class DataTypeTests
         string[] owners = [.. ring.PreferenceList(ring.PartitionOf(Cart), 3).Select(static owner => owner.Name)];
         string[] nonOwners = [.. ring.Members.Select(static member => member.Node.Name).Except(owners)];
         cluster.Partition(nonOwners, owners);
-        await Update(cluster[nonOwners[0]].Port, new DataUpdate(DataKind.Map).Remove(home), seen);
+        await UpdateInMinority(cluster[nonOwners[0]].Port, new DataUpdate(DataKind.Map).Remove(home), seen);
         cluster.Heal();
         await EmbeddedClusterTests.Until(async () =>
             (await Map(cluster["node1"].Port)).Fields is [{ Kind: DataKind.Register }]);
@@ -96,7 +97,7 @@ public class DataTypeTests
         await Update(right, new DataUpdate(DataKind.Set).Add(Items, "milk"u8).Add(Items, "bread"u8));
         await EmbeddedClusterTests.Until(async () => await Elements(left) == "bread milk");
         cluster.Partition(["node1"], ["node2", "node3"]);
-        await Update(left, new DataUpdate(DataKind.Set).Add(Items, "milk"u8));
+        await UpdateInMinority(left, new DataUpdate(DataKind.Set).Add(Items, "milk"u8));
         var seen = ((Found)await left.Execute(new GetRequest(Cart, new GetOptions { R = QuorumSize.One }))).Context;
         await Update(right, new DataUpdate(DataKind.Set).Remove(Items, "milk"u8), seen);
         Assert.Equal("bread", await Elements(right));
@@ -183,7 +184,13 @@ public class DataTypeTests
     }
 
     private static async Task Update(Http.INodePort node, DataUpdate update, ReadOnlyMemory<byte> context = default) =>
-        Assert.IsType<Stored>(await node.Execute(update.ToRequest(Cart, context, One)));
+        Assert.IsType<Stored>(await node.Execute(update.ToRequest(Cart, context)));
+
+    // With W=1, a later read with R=2 may miss the update.
+    private static async Task UpdateInMinority(
+        Http.INodePort node, DataUpdate update, ReadOnlyMemory<byte> context = default) =>
+        Assert.IsType<Stored>(
+            await node.Execute(update.ToRequest(Cart, context, new PutOptions { W = QuorumSize.One })));
 
     private static async Task<string> Elements(Http.INodePort node) =>
         await node.Execute(new GetRequest(Cart, GetOptions.None)) is Found found
