@@ -152,7 +152,8 @@ internal sealed partial class ClientActor : UntypedActor
                 OnDialled(dialled, now);
                 break;
             case ClientConnectionClosed ended:
-                foreach (var node in _endpoints.OnClosed(ended.Connection)) _router.OnConnectionLost(node, now, _effects);
+                foreach (var node in _endpoints.OnClosed(ended.Connection))
+                    _router.OnConnectionLost(node, now, _effects);
                 break;
             case TimerTick:
                 _timerDeadline = Instant.Never;

@@ -7,7 +7,7 @@ using Dynamo.Testing;
 namespace Dynamo.Client.Tests;
 
 /// <summary>When a client replaces its connection to a node, which makes it resend the puts in flight.</summary>
-/// <remarks>Every test starts with a client that has reached a node through a contact at the node's own address.</remarks>
+/// <remarks>In every test, the client has reached a node through a contact at the node's own address.</remarks>
 public sealed class NodeEndpointsTests : IDisposable
 {
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1);
@@ -22,12 +22,14 @@ public sealed class NodeEndpointsTests : IDisposable
     public NodeEndpointsTests()
     {
         var dialler = new Dialler(encrypt: null, NodeTimeout);
-        _endpoints = new NodeEndpoints(new NodeConnections(_system, ActorRefs.Nobody, dialler, NodeTimeout, NodeTimeout));
+        var connections = new NodeConnections(_system, ActorRefs.Nobody, dialler, NodeTimeout, NodeTimeout);
+        _endpoints = new NodeEndpoints(connections);
         var address = new Address("akka.tcp", "dynamo", "127.0.0.1", _remote.Port);
         var contact = new EndpointState(new Contact("localhost", _remote.Port), address);
         contact.Channel = _connection = ConnectionOf(contact);
         var founding = LoopbackCluster.CreateBootstrapConfig("test", 1);
-        _endpoints.Update(new RingSnapshot(founding, 0, [new RingSnapshot.Node(Node, $"{address}", Reachable: true)], []));
+        var member = new RingSnapshot.Node(Node, $"{address}", Reachable: true);
+        _endpoints.Update(new RingSnapshot(founding, 0, [member], []));
         Respond();
     }
 
@@ -83,9 +85,9 @@ public sealed class NodeEndpointsTests : IDisposable
         return _endpoints.OnDialled(new DialResult(Active, replacement, Error: null), Request, _now);
     }
 
-    private ClientConnection ConnectionOf(EndpointState endpoint) =>
-        new(Stream.Null, _system, _remote, ClientSerializer.KindsToClient, maxFrameBytes: 1 << 16, maxPendingBytes: 1 << 16)
-        {
-            Endpoint = endpoint,
-        };
+    private ClientConnection ConnectionOf(EndpointState endpoint) => new(
+        Stream.Null, _system, _remote, ClientSerializer.KindsToClient, maxFrameBytes: 1 << 16, maxPendingBytes: 1 << 16)
+    {
+        Endpoint = endpoint,
+    };
 }

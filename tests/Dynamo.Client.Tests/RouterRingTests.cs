@@ -88,7 +88,8 @@ public sealed class RouterRingTests
         var driver = new RouterDriver();
         var newcomer = new NodeId("node6");
         var joined = WithOneMore(driver.Founding, newcomer, RouterDriver.Cart);
-        driver.Ring(joined with { Nodes = joined.Nodes.SetItem(5, new RingSnapshot.Node(newcomer, address, Reachable: false)) });
+        var member = new RingSnapshot.Node(newcomer, address, Reachable: false);
+        driver.Ring(joined with { Nodes = joined.Nodes.SetItem(5, member) });
         driver.Advance(TimeSpan.FromSeconds(1.5));
         Assert.Equal(isRefreshed, driver.RingRequests.Exists(node => node != newcomer));
     }

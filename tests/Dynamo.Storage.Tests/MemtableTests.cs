@@ -67,7 +67,8 @@ public sealed class MemtableTests : IDisposable
     public void The_keys_that_remain_after_a_flush_share_few_pages()
     {
         var (table, random) = (new LoggedRowTable(), new Random(1));
-        RecordRow[] ids = [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
+        RecordRow[] ids =
+            [.. Enumerable.Range(0, 20_000).Select(static i => new RecordRow(P0, Key.Of("b", $"{i:00000}")))];
         foreach (var id in ids) table.Put(id, RandomRow(random));
         foreach (var (index, id) in ids.Index())
             if (index % 100 != 0) table.Remove(id);
@@ -86,15 +87,19 @@ public sealed class MemtableTests : IDisposable
     private void AssertScans(Memtable memtable, SortedDictionary<RecordRow, LoggedRow> model, RecordRow at, int limit)
     {
         Assert.Equal(model.Select(static entry => (entry.Key, entry.Value)), memtable.After(null));
-        Assert.Equal(model.Keys.Where(id => RowOrder.Compare(id, at) > 0), memtable.After(at).Select(static entry => entry.Id));
+        Assert.Equal(
+            model.Keys.Where(id => RowOrder.Compare(id, at) > 0), memtable.After(at).Select(static entry => entry.Id));
         Assert.Equal(model.Keys.Select(static id => id.Partition).Distinct(), memtable.Partitions().Order());
-        Assert.All(_segments, segment => Assert.Equal(model.Values.Count(row => row.Segment == segment), segment.LiveRows));
+        Assert.All(
+            _segments, segment => Assert.Equal(model.Values.Count(row => row.Segment == segment), segment.LiveRows));
 
         List<(Key Key, bool IsDeleted)> keys = [.. model.Where(entry => entry.Key.Partition == at.Partition)
             .Select(static entry => (entry.Key.Key, entry.Value.Size.IsDeleted))];
-        foreach (var (bucket, after) in ((string?, Key?)[])[(null, null), (null, at.Key), (at.Key.Bucket, null), ("cc", at.Key)])
+        (string?, Key?)[] ranges = [(null, null), (null, at.Key), (at.Key.Bucket, null), ("cc", at.Key)];
+        foreach (var (bucket, after) in ranges)
         {
-            var expected = keys.Where(row => (bucket is null || row.Key.Bucket == bucket) && row.Key.CompareTo(after) > 0);
+            var expected =
+                keys.Where(row => (bucket is null || row.Key.Bucket == bucket) && row.Key.CompareTo(after) > 0);
             Assert.Equal(expected.Take(limit), memtable.Keys(at.Partition, new KeyRange(bucket, after), limit));
         }
 

@@ -38,7 +38,8 @@ public static class FreePorts
             lock (s_allocated)
             {
                 // Reserve before probing, because even a probe can keep another process's node from binding the port.
-                if (ports.Exists(s_allocated.Contains) || !ports.TrueForAll(TryReserve) || !ports.TrueForAll(IsFree)) continue;
+                if (ports.Exists(s_allocated.Contains)) continue;
+                if (!ports.TrueForAll(TryReserve) || !ports.TrueForAll(IsFree)) continue;
                 s_allocated.UnionWith(ports);
                 return first;
             }

@@ -47,7 +47,8 @@ internal sealed class NodeEndpoints(NodeConnections connections)
     /// <summary>Records that the node at an address has sent the ring over Akka.Remote.</summary>
     public void OnRing(Address address, Instant now)
     {
-        if (!_nodesByAddress.TryGetValue(address, out var node) || _outboxes[node].RingEndpoint is not { } endpoint) return;
+        if (!_nodesByAddress.TryGetValue(address, out var node) || _outboxes[node].RingEndpoint is not { } endpoint)
+            return;
         endpoint.RespondsOverAkka = true;
         Bind(node, endpoint, now);
     }

@@ -49,9 +49,10 @@ internal sealed partial class RequestRouter
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
         var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
         // The sender may learn that a node has joined before it learns that node's address.
-        var lacksAddress = snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });
-        _nextRefresh = now
-            + (mayUpgrade || lacksAddress ? Shorter(FastRefreshInterval, _settings.RingRefresh) : _settings.RingRefresh);
+        var lacksAddress =
+            snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });
+        var interval = _settings.RingRefresh;
+        _nextRefresh = now + (mayUpgrade || lacksAddress ? Shorter(FastRefreshInterval, interval) : interval);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
             if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);

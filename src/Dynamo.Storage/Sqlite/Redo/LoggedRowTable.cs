@@ -78,7 +78,7 @@ internal sealed class LoggedRowTable
         }
     }
 
-    /// <summary>Returns a copy of the page that holds the first result of <see cref="In"/>, if there is any.</summary>
+    /// <summary>Returns a copy of the page that holds the first result of <see cref="In"/>, if any.</summary>
     public LoggedRowTable CopyStartOf(PartitionId partition, KeyRange range)
     {
         var (page, index, isFound) = Seek(partition, range.Start);
@@ -86,7 +86,7 @@ internal sealed class LoggedRowTable
         return CopyOf(page < _pages.Count && index == _pages[page].Count ? page + 1 : page);
     }
 
-    /// <summary>Returns a copy of the page that holds the first result of <see cref="Before"/>, if there is any.</summary>
+    /// <summary>Returns a copy of the page that holds the first result of <see cref="Before"/>, if any.</summary>
     public LoggedRowTable CopyBefore(PartitionId partition, Key before)
     {
         var (page, index, _) = Seek(partition, before);

@@ -83,17 +83,19 @@ internal sealed class Memtable
     }
 
     /// <summary>Returns the first keys of a range, and whether they are deleted.</summary>
-    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) => Keys(limit, last =>
-    {
-        var rest = last is null ? range : range with { After = last, Start = last };
-        lock (_lock) return _rows.CopyStartOf(partition, rest).In(partition, rest);
-    });
+    public List<(Key Key, bool IsDeleted)> Keys(PartitionId partition, KeyRange range, long limit) =>
+        CollectKeys(limit, last =>
+        {
+            var rest = last is null ? range : range with { After = last, Start = last };
+            lock (_lock) return _rows.CopyStartOf(partition, rest).In(partition, rest);
+        });
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
-    public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) => Keys(limit, last =>
-    {
-        lock (_lock) return _rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before);
-    });
+    public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
+        CollectKeys(limit, last =>
+        {
+            lock (_lock) return _rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before);
+        });
 
     /// <summary>Returns the first records of a range: a full page and one more. A corrupt record is null.</summary>
     /// <param name="partition">The partition.</param>
@@ -153,15 +155,17 @@ internal sealed class Memtable
     }
 
     // Collects keys from copies of one page each. Only copying needs the lock, so long listings do not delay commits.
-    private static List<(Key Key, bool IsDeleted)> Keys(
+    private static List<(Key Key, bool IsDeleted)> CollectKeys(
         long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> pageFollowing)
     {
         List<(Key Key, bool IsDeleted)> keys = [];
-        for (var count = -1; count < keys.Count && keys.Count < limit;)
+        while (keys.Count < limit)
         {
-            count = keys.Count;
-            var entries = pageFollowing(count == 0 ? null : keys[^1].Key).Take((int)Math.Min(limit - count, int.MaxValue));
-            keys.AddRange(entries.Select(static entry => (entry.Id.Key, entry.Row.Size.IsDeleted)));
+            var count = keys.Count;
+            keys.AddRange(pageFollowing(count == 0 ? null : keys[^1].Key)
+                .Take((int)Math.Min(limit - count, int.MaxValue))
+                .Select(static entry => (entry.Id.Key, entry.Row.Size.IsDeleted)));
+            if (keys.Count == count) break;
         }
 
         return keys;
