@@ -88,6 +88,16 @@ internal sealed class ConsensusNode
         Effects.Write(id, changes);
     }
 
+    /// <summary>The durability barrier: runs an action once all writes started so far are durable.</summary>
+    /// <remarks>
+    /// Reads see writes that are still queued, and a crash undoes those. Anything derived from such a read must pass
+    /// this barrier before it leaves the node. The action is dropped if a write fails.
+    /// </remarks>
+    public void WhenDurable(Action action) => Write([], action);
+
+    /// <summary>Sends a message once all writes started so far are durable; see <see cref="WhenDurable"/>.</summary>
+    public void SendWhenDurable(NodeId to, Message message) => WhenDurable(() => Send(to, message));
+
     /// <summary>Notes a key whose value the next write changes, to report it to watchers once it is durable.</summary>
     public void ReportToWatchers(Key key) => Changes.Note(key, new WriteId(_lastWriteId + 1));
 

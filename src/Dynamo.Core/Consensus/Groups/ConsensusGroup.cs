@@ -159,7 +159,7 @@ internal sealed class ConsensusGroup
     public void SendWhenDurable(NodeId to, Message message)
     {
         if (HasResumed) _node.Send(to, message);
-        else _node.Write([], () => _node.Send(to, message));
+        else _node.SendWhenDurable(to, message);
     }
 
     /// <summary>Starts the activity of the current role, which must be durable.</summary>

@@ -40,7 +40,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         // The role is written only after the copied rows are known to be durable.
         var report = group.State.Report;
         Stop();
-        Node.Write([], () =>
+        Node.WhenDurable(() =>
         {
             if (ReferenceEquals(report, group.State.Report))
                 group.ChangeRole(group.State.WithRole(GroupRole.Active, report.IsSource));

@@ -54,7 +54,7 @@ internal sealed class GroupTable : ConsensusTask
     }
 
     // The barrier ensures that the state which is read is durable.
-    public override void OnTimer() => Node.Write([], Load);
+    public override void OnTimer() => Node.WhenDurable(Load);
 
     public void OnMessage(NodeId from, Message message)
     {
@@ -69,7 +69,7 @@ internal sealed class GroupTable : ConsensusTask
             case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
                 var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
                 var reply = new GroupSurveyReply(survey.Id, Node.View.VoterId, [.. page.Select(g => g!.State.Report)]);
-                Node.Write([], () => Node.Send(from, reply));
+                Node.SendWhenDurable(from, reply);
                 break;
             case AcceptLoss accept when IsLoaded && Node.View.ConsistentTypes.TryGetValue(accept.Type, out var type):
                 new LossRecovery(Node, type, accept, _unconfirmedLosses).OnTimer();
@@ -98,7 +98,7 @@ internal sealed class GroupTable : ConsensusTask
         if (Node.View is null) return;
         if (!DamageReports.Contains(report)) DamageReports.Add(report);
         foreach (var type in _byType.Keys) Find(new GroupId(type, report.Partition))?.OnDamage();
-        if (IsLoaded) Node.Write([], () => DamageReports.Remove(report));
+        if (IsLoaded) Node.WhenDurable(() => DamageReports.Remove(report));
     }
 
     private void Load()

@@ -30,7 +30,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (ReadForVote(from, id, key, ballot.Epoch, out _, mayOmitValue: true) is not { } row) return;
 
         var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
-        if (row.Accepted == ballot) node.Write([], () => node.Send(from, reply));
+        if (row.Accepted == ballot) node.SendWhenDurable(from, reply);
         else if (row.Exists ? ballot < row.Promised : ballot <= group.State.Floor) Reject(from, id, row);
         else Store(key, ConsistentRow.Accept(ballot, record), from, reply, !record.HasSameVersions(row.Record));
     }
@@ -43,7 +43,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         node.Effects.Observe(Observation.ReplicaRead.Instance);
         var reply = new PaxosReply(read.Id, Vote.Granted, row.Promised, row.Accepted, Record.Empty);
-        if (isQueued) node.Write([], () => node.Send(from, reply));
+        if (isQueued) node.SendWhenDurable(from, reply);
         else node.Send(from, reply);
     }
 
@@ -54,7 +54,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         ImmutableArray<int> vetoed =
             [.. Enumerable.Range(0, check.Tombstones.Length).Where(i => !MayRemove(check.Tombstones[i]))];
-        if (group.Serves(check.Epoch)) node.Write([], () => node.Send(from, new TombstoneCheckReply(check.Id, vetoed)));
+        if (group.Serves(check.Epoch)) node.SendWhenDurable(from, new TombstoneCheckReply(check.Id, vetoed));
     }
 
     /// <summary>Removes the tombstones that are unchanged, and raises the floor to their promises.</summary>
