@@ -1,0 +1,41 @@
+using System.Diagnostics;
+
+namespace Dynamo.Tests;
+
+/// <summary>Waits for conditions in tests. This file is compiled into every test project.</summary>
+internal static class Wait
+{
+    /// <summary>The default limit, which is generous because test projects compete for the CPU.</summary>
+    public static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Polls a condition until it holds.</summary>
+    /// <param name="description">The condition in words, completing "waiting until".</param>
+    /// <param name="condition">The condition.</param>
+    /// <param name="limit">The time to wait; <see cref="DefaultLimit"/> if null.</param>
+    /// <exception cref="TimeoutException">The condition did not hold in time.</exception>
+    public static Task Eventually(string description, Func<bool> condition, TimeSpan? limit = null) =>
+        Eventually(description, () => Task.FromResult(condition()), limit);
+
+    /// <inheritdoc cref="Eventually(string, Func{bool}, TimeSpan?)"/>
+    public static async Task Eventually(string description, Func<Task<bool>> condition, TimeSpan? limit = null)
+    {
+        var allowed = limit ?? DefaultLimit;
+        var started = Stopwatch.GetTimestamp();
+        using var deadline = new CancellationTokenSource(allowed);
+        try
+        {
+            while (!await condition().WaitAsync(deadline.Token))
+            {
+                var interval = Stopwatch.GetElapsedTime(started).Ticks / 10;
+                await Task.Delay(new TimeSpan(Math.Clamp(interval, MinInterval.Ticks, MaxInterval.Ticks)), deadline.Token);
+            }
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            throw new TimeoutException($"Timed out after {allowed.TotalSeconds:0} s waiting until {description}.");
+        }
+    }
+}
