@@ -9,7 +9,7 @@ namespace Dynamo.Build;
 /// <summary>Builds the release archive, which has everything a node needs except .NET itself.</summary>
 /// <remarks>
 /// <code>
-///   dynamo-0.4.0/
+///   dynamo-0.5.0/
 ///     INSTALL.md      the page docs/operations/install.md
 ///     bin/            dynamo and dynamo-node, which look for this machine's .NET
 ///     lib/            both programs

@@ -29,9 +29,10 @@ public sealed class MessageTableTests
                 >= 42 and <= 46 => VersionAsk.Level,
                 >= 47 and <= 51 => FindRequest.Level,
                 >= 52 and <= 55 => ClusterLink.Level,
+                (>= 100 and <= 117) or 120 or 121 or 130 or 131 or 150 or 151 => 6,
                 _ => null,
             };
-            Assert.InRange(entry.Level, released ?? 6, released ?? FormatLevel.Newest);
+            Assert.InRange(entry.Level, released ?? 7, released ?? FormatLevel.Newest);
         }
     }
 
