@@ -97,7 +97,8 @@ internal sealed class ConsensusMachine : INodeMachine
 
     private void BeginStep(Instant now, Effects effects)
     {
-        (_node.Now, _node.Effects) = (now, effects);
+        _node.Now = now;
+        _node.Effects = effects;
 
         // The store discards pending writes before it reports their failure.
         var failures = _node.Store.FailedTransactions;
@@ -125,7 +126,12 @@ internal sealed class ConsensusMachine : INodeMachine
 
     private void OnCall(NodeId from, ConsistentCall call)
     {
-        if (_tickets.IsFull) (_tickets, _node.Session) = (new UsedTickets(), _random.Next() | 1);
+        if (_tickets.IsFull)
+        {
+            _tickets = new UsedTickets();
+            _node.Session = _random.Next() | 1;
+        }
+
         if (call.Operation.IsWrite && call.Ticket.Session != _node.Session)
         {
             _node.Send(from, call.Reply(CallStatus.WrongSession, _node.Session));

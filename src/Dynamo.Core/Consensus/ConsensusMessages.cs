@@ -109,9 +109,13 @@ internal sealed record TombstoneRemove(GroupId Group, int Epoch, ImmutableArray<
 /// <summary>The latest configuration that the sender knows, and its role in it.</summary>
 internal sealed record GroupStatus(GroupId Group, GroupReport Report, bool WantsReply) : Message, IGroupMessage;
 
-/// <summary>Phase 1 for a group's next configuration if <paramref name="Value"/> is null, otherwise phase 2.</summary>
+/// <summary>A prepare or an accept for a group's next configuration.</summary>
 internal sealed record ConfigurationVote(RequestId Id, GroupId Group, Ballot Ballot, GroupConfiguration? Value)
-    : Message, IGroupMessage;
+    : Message, IGroupMessage
+{
+    /// <summary>Whether the message is a prepare, which carries no configuration. Otherwise it is an accept.</summary>
+    public bool IsPrepare => Value is null;
+}
 
 /// <summary>The response to <see cref="ConfigurationVote"/>.</summary>
 internal sealed record ConfigurationVoteReply(RequestId Id, Vote Vote, ConfigurationAcceptor State)

@@ -13,7 +13,11 @@ internal sealed class ConsensusNode
     public ConsensusNode(NodeId self, INodeStore store, NodeSettings settings, ulong session, ulong entropy)
     {
         Changes = new ChangeReporter(self, () => LatestView() ?? View);
-        (Self, Store, Settings, Session, _random) = (self, store, settings, session, new Prng(entropy));
+        Self = self;
+        Store = store;
+        Settings = settings;
+        Session = session;
+        _random = new Prng(entropy);
         _lastWriteId = _random.Next() >> 8;
         Scheduler = new ConsensusScheduler(_random.Next());
         RowRequests = new ConcurrencyLimit(this, MaxRowRequests);

@@ -141,7 +141,8 @@ internal sealed class InFlightConsistent : InFlightRequest
         var (partition, n) = (view.Ring.PartitionOf(_key), view.PropertiesOf(_key.Bucket).NVal);
         var owners = view.Ring.PreferenceList(partition, n);
         List<NodeId> reachable = [.. owners.Where(view.IsReachable)];
-        (_owners, _reachableOwners) = (owners.Length, reachable.Count);
+        _owners = owners.Length;
+        _reachableOwners = reachable.Count;
         _mayReachMajority = reachable.Count >= Majority || view.Other is not null;
         if (view.Other is { } other)
             reachable.AddRange(other.Ring.PreferenceList(partition, n).Except(owners).Where(view.IsReachable));
@@ -162,13 +163,15 @@ internal sealed class InFlightConsistent : InFlightRequest
         }
 
         var backoff = TimeSpan.FromTicks(Math.Min(FirstBackoff.Ticks << Math.Min(_passes++, 8), MaxBackoff.Ticks));
-        (_state, _retryAt) = (State.BackingOff, now + backoff);
+        _state = State.BackingOff;
+        _retryAt = now + backoff;
         if (!_mayReachMajority || _retryAt >= RequestDeadline) _outcome = Failure(mayTakeEffect: false);
     }
 
     private void Call(NodeId voter, ConsistentOperation operation, Instant now, Effects effects)
     {
-        (_voter, _ticket) = (voter, Node.Tickets.Issue(voter, operation.IsWrite));
+        _voter = voter;
+        _ticket = Node.Tickets.Issue(voter, operation.IsWrite);
         _state = operation.IsWrite && _ticket.Session != 0 ? State.Writing : State.Querying;
         var timeout = Node.Settings.TimeoutFor(Bytes) + (Node.View!.WayTo(voter) * 3);
         _retryAt = _state == State.Writing ? Instant.Never : now + timeout;

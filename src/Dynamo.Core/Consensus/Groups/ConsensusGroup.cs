@@ -21,8 +21,13 @@ internal sealed class ConsensusGroup
         ConsensusNode node, VoterDirectory voters, GroupGauge gauge, ConsistentType type, PartitionId partition,
         GroupState state)
     {
-        (_node, _voters, _gauge, _metadataName) = (node, voters, gauge, type.GroupCell(partition));
-        (Type, Id, State) = (type, new GroupId(type.Name, partition), state);
+        _node = node;
+        _voters = voters;
+        _gauge = gauge;
+        _metadataName = type.GroupCell(partition);
+        Type = type;
+        Id = new GroupId(type.Name, partition);
+        State = state;
         _discards = new HandledDiscards(node.Store, Id);
         Rows = new GroupRows(node, this);
         Acceptor = new Acceptor(node, this);
@@ -134,7 +139,11 @@ internal sealed class ConsensusGroup
         if (state.Report == State.Report) return;
 
         var (before, after) = (State.Report, state.Report);
-        (State, HasResumed) = (state, false);
+        Invariant.Holds(after.Configuration.Epoch >= before.Configuration.Epoch, "A node never returns to an epoch.");
+
+        // From here on the node abstains, so the rows that it offers later include every vote of the old role.
+        State = state;
+        HasResumed = false;
         _transfer?.Stop();
         _transfer = null;
         Reaper.Stop();
@@ -144,6 +153,7 @@ internal sealed class ConsensusGroup
         Proposer.Interrupt(staysVoter: after.Role is GroupRole.Syncing or GroupRole.Active);
         Save(state, [], () =>
         {
+            // Another role may have replaced this one while the write was in flight.
             if (ReferenceEquals(State.Report, after)) Resume();
         });
     }

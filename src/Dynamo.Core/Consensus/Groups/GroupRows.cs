@@ -87,7 +87,8 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     {
         var read = mayOmitValue ? node.Store.ReadOutline(Partition, key) : node.Store.Read(Partition, key);
         if (read is { Status: StoreReadStatus.Missing, Queued: false }) read = node.Store.ConfirmMissing(Partition, key);
-        (isQueued, isCorrupt) = (read.Queued, read.Status == StoreReadStatus.Corrupt);
+        isQueued = read.Queued;
+        isCorrupt = read.Status == StoreReadStatus.Corrupt;
 
         // This follows the read, because another thread may discard the row at any time.
         if (group.CheckDiscards())

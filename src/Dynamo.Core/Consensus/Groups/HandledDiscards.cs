@@ -14,7 +14,8 @@ internal sealed class HandledDiscards
     /// <exception cref="StoreFailedException">The entry cannot be read.</exception>
     public HandledDiscards(INodeStore store, GroupId group)
     {
-        (_store, _group) = (store, group);
+        _store = store;
+        _group = group;
         if (IsBehind && store.Cell(MetadataName) is { Length: sizeof(ulong) } bytes)
             _stamp = BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span);
     }

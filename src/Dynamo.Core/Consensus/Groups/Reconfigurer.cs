@@ -60,7 +60,10 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     public void OnRoleChanged()
     {
         var keepsPlace = _phase == Phase.Accepting && group.Role == GroupRole.Syncing;
-        (_value, _failures, _deferrals, _areRoundsRunningOut) = (null, 0, 0, false);
+        _value = null;
+        _failures = 0;
+        _deferrals = 0;
+        _areRoundsRunningOut = false;
         Enter(keepsPlace ? Phase.Syncing : Phase.Idle, keepsPlace ? Node.Settings.ReplicaTimeout * 4 : null);
     }
 
@@ -81,18 +84,23 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     public void OnVoteRequest(NodeId from, ConfigurationVote request)
     {
         var (state, ballot) = (group.State.Next, request.Ballot);
+
+        // Only active voters vote, so every majority of an epoch that has a successor includes a complete set of rows.
         if (!group.IsActive || ballot.Epoch != Current.Epoch)
         {
             group.Peers.SendStatus(from, wantsReply: false);
             Node.Send(from, new ConfigurationVoteReply(request.Id, Vote.Abstained, default));
         }
-        else if (request.Value is null ? ballot <= state.Promised : ballot < state.Promised)
+        else if (request.IsPrepare ? ballot <= state.Promised : ballot < state.Promised)
         {
+            // A ballot is promised only once, because a proposer that has restarted may use it for another value.
             Node.Send(from, new ConfigurationVoteReply(request.Id, Vote.Preempted, state));
         }
         else
         {
-            state = request.Value is null ? state with { Promised = ballot } : new(ballot, ballot, request.Value);
+            state = request.IsPrepare
+                ? state with { Promised = ballot }
+                : new ConfigurationAcceptor(Promised: ballot, Accepted: ballot, request.Value);
             var reply = new ConfigurationVoteReply(request.Id, Vote.Granted, state);
             group.Save(group.State with { Next = state }, [], () => Node.Send(from, reply));
 
@@ -106,8 +114,13 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
         if (response is not ConfigurationVoteReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
 
         _highestSeen = Ballot.Max(_highestSeen, reply.State.Promised);
+
+        // The configuration with the highest accepted ballot may have been chosen, so no other may be proposed.
         if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.State.Accepted > _latestAccepted)
-            (_latestAccepted, _value) = (reply.State.Accepted, reply.State.Value);
+        {
+            _latestAccepted = reply.State.Accepted;
+            _value = reply.State.Value;
+        }
 
         if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) group.Learn(_value!);
@@ -123,7 +136,10 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
             return;
         }
 
-        (_highestSeen, _ballot, _latestAccepted, _value) = (ballot, ballot, own.Accepted, own.Value);
+        _highestSeen = ballot;
+        _ballot = ballot;
+        _latestAccepted = own.Accepted;
+        _value = own.Value;
         Send(Phase.Preparing, value: null);
     }
 
@@ -135,6 +151,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
 
     private void Send(Phase phase, GroupConfiguration? value)
     {
+        Invariant.Holds(value is null || value.Epoch == _ballot.Epoch + 1, "An epoch chooses only its successor.");
         Enter(phase, Node.TimeoutFor(Current) * ConsensusNode.TimeoutFactor(_failures));
         _votes = Node.Broadcast(Current, new ConfigurationVote(NewRequest(), group.Id, _ballot, value));
     }

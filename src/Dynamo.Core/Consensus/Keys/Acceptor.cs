@@ -18,6 +18,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             return;
         }
 
+        // The promise and the report of the accepted ballot come from one read and one write. No accept can fall
+        // between them, so the proposer learns of every lower ballot that this voter will ever accept.
         var record = row.Accepted > prepare.Known ? row.Record : Record.Empty;
         var reply = new PaxosReply(prepare.Id, Vote.Granted, prepare.Ballot, row.Accepted, record);
         Store(prepare.Key, row with { Promised = prepare.Ballot }, from, reply);
@@ -30,9 +32,21 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (ReadForVote(from, id, key, ballot.Epoch, out _, mayOmitValue: true) is not { } row) return;
 
         var reply = new PaxosReply(id, Vote.Granted, ballot.Next(), ballot, Record.Empty);
-        if (row.Accepted == ballot) node.SendWhenDurable(from, reply);
-        else if (row.Exists ? ballot < row.Promised : ballot <= group.State.Floor) Reject(from, id, row);
-        else Store(key, ConsistentRow.Accept(ballot, record), from, reply, !record.HasSameVersions(row.Record));
+        if (row.Accepted == ballot)
+        {
+            // A ballot has one value, so this is a duplicate. The row may have a higher promise by now, which storing
+            // the accept again would lower. The first copy may still be queued.
+            node.SendWhenDurable(from, reply);
+        }
+        else if (BreaksPromise(row, ballot))
+        {
+            Reject(from, id, row);
+        }
+        else
+        {
+            Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
+            Store(key, ConsistentRow.Accept(ballot, record), from, reply, !record.HasSameVersions(row.Record));
+        }
     }
 
     /// <summary>Reports the accepted ballot without promising anything.</summary>
@@ -41,6 +55,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         if (ReadForVote(from, read.Id, read.Key, read.Epoch, out var isQueued, mayOmitValue: true) is not { } row)
             return;
 
+        // A queued accept is no vote yet: a crash would undo it after the reader has counted it towards a majority.
         node.Effects.Observe(Observation.ReplicaRead.Instance);
         var reply = new PaxosReply(read.Id, Vote.Granted, row.Promised, row.Accepted, Record.Empty);
         if (isQueued) node.SendWhenDurable(from, reply);
@@ -54,6 +69,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         ImmutableArray<int> vetoed =
             [.. Enumerable.Range(0, check.Tombstones.Length).Where(i => !MayRemove(check.Tombstones[i]))];
+
+        // The reads may have found damage, which ends the role. Consent must not rest on a tombstone that is queued.
         if (group.Serves(check.Epoch)) node.SendWhenDurable(from, new TombstoneCheckReply(check.Id, vetoed));
     }
 
@@ -66,17 +83,27 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         foreach (var (key, accepted) in remove.Tombstones)
         {
             if (group.Rows.Read(key, out _, mayOmitValue: true) is not { Exists: true } row) continue;
+
+            // The voters have agreed only on this ballot. A row that has changed since may hold a chosen value.
             if (row.Accepted != accepted) continue;
             floor = Ballot.Max(floor, row.Promised);
             changes.Add(group.Rows.Remove(key));
             group.Reaper.Track(key, ConsistentRow.None);
         }
 
+        // One transaction removes the rows and raises the floor, so no crash can lose a promise.
         if (changes.Count > 0 && group.Serves(remove.Epoch)) group.Save(group.State with { Floor = floor }, changes);
     }
 
     /// <summary>Returns a row's promise. The floor stands in for the promises of the rows that were removed.</summary>
     public Ballot PromiseOf(ConsistentRow row) => row.Exists ? row.Promised : group.State.Floor;
+
+    // The voting rule of Paxos: never accept a ballot below a promise. The proposer that holds the promise has built
+    // its value on this voter's report, so a lower ballot must not be chosen with this voter's help afterwards.
+    // Without a row, the floor itself is excluded too. It may be the ballot of a promise whose accept is still in
+    // flight, and the voters have agreed to forget the key on the assumption that no such accept can succeed.
+    private bool BreaksPromise(ConsistentRow row, Ballot ballot) =>
+        row.Exists ? ballot < row.Promised : ballot <= group.State.Floor;
 
     private bool MayRemove(Tombstone tombstone)
     {
@@ -89,7 +116,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             && (PromiseOf(row) >= tombstone.Accepted || tombstone.Accepted.Epoch < group.Configuration.Epoch));
     }
 
-    // Returns null, after responding, if this node cannot vote.
+    // Returns null, after responding, if this node cannot vote. Only an active voter of the ballot's epoch may: a
+    // sealed one has offered its rows as final, and a syncing one may lack a chosen value.
     private ConsistentRow? ReadForVote(
         NodeId from, RequestId id, Key key, int epoch, out bool isQueued, bool mayOmitValue = false)
     {
@@ -99,11 +127,14 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         return null;
     }
 
+    // A rejection is no vote and can only delay the proposer, so it need not wait for the row to be durable.
     private void Reject(NodeId from, RequestId id, ConsistentRow row) =>
         node.Send(from, new PaxosReply(id, Vote.Preempted, PromiseOf(row), row.Accepted, Record.Empty));
 
     private void Store(Key key, ConsistentRow row, NodeId from, PaxosReply reply, bool isChange = false)
     {
+        Invariant.Holds(row.Promised > row.Accepted, "A voter's promise is above the ballot that it has accepted.");
+        Invariant.Holds(group.Serves(row.Promised.Epoch), "A voter votes only in the epoch in which it is active.");
         if (node.IsStoreOverloaded)
         {
             node.Effects.Observe(new Observation.Shed(ShedPlace.Store));

@@ -11,7 +11,12 @@ internal sealed class ChosenBallots
 
     public void Add(Key key, Ballot ballot)
     {
-        if (_recent.Count == GenerationSize) (_older, _recent) = (_recent, []);
+        if (_recent.Count == GenerationSize)
+        {
+            _older = _recent;
+            _recent = [];
+        }
+
         _recent[key] = ballot;
     }
 

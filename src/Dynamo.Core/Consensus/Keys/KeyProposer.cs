@@ -62,7 +62,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         if (_phase != Phase.Waiting)
         {
-            (_timeouts, _failures) = (_timeouts + 1, _failures + 1);
+            _timeouts++;
+            _failures++;
             group.Proposer.OnPhaseTimedOut(now - _sentAt);
         }
 
@@ -74,6 +75,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (response is not PaxosReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
 
         _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
+
+        // If a value has been chosen, the highest accepted ballot in any majority carries it or a successor of it.
         if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.Accepted > _latest.Accepted)
             _latest = (reply.Accepted, reply.Record);
 
@@ -109,6 +112,9 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         var epoch = group.Configuration.Epoch;
         _latest = (row.Accepted, row.Record);
+
+        // The majority that accepted the last ballot has promised the next one, so that majority rejects every ballot
+        // between the two. Taking the entry ensures that it is used only once.
         if (Node.ChosenBallots.Take(key) is { } chosen && chosen.Epoch == epoch && chosen.Round <= Ballot.HighRound
             && row.Accepted == chosen && row.Promised == chosen.Next())
         {
@@ -128,21 +134,26 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void SendAccept()
     {
+        Invariant.Holds(group.Serves(_ballot.Epoch), "A round ends with its epoch.");
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
     }
 
     private void Broadcast(Phase phase, Message message, Record record)
     {
-        (_votes, _sentAt) = (Node.Broadcast(group.Configuration, message), Node.Now);
+        // Each phase has its own request id, so a late response to an earlier one is never counted.
+        _votes = Node.Broadcast(group.Configuration, message);
+        _sentAt = Node.Now;
         var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize) * (1 << Math.Min(_timeouts, 7));
         Enter(phase, TimeSpan.FromTicks(Math.Max(timeout.Ticks, group.Proposer.MinPhaseTimeout.Ticks)));
     }
 
     private void OnChosen()
     {
+        Invariant.Holds(_phase == Phase.Accepting, "Only a majority of accepts chooses a value.");
         Node.ChosenBallots.Add(key, _ballot);
-        (_failures, _timeouts) = (0, 0);
+        _failures = 0;
+        _timeouts = 0;
         foreach (var pending in _queue)
         {
             // An earlier attempt that is not part of the chosen record can never be chosen.
@@ -163,7 +174,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void Enter(Phase phase, TimeSpan timeout)
     {
-        (_phase, _phaseDeadline) = (phase, Node.Now + timeout);
+        _phase = phase;
+        _phaseDeadline = Node.Now + timeout;
         var wakeAt = _phaseDeadline;
         foreach (var pending in _queue) wakeAt = Instant.Min(wakeAt, pending.Deadline);
         WakeAt(wakeAt);

@@ -26,8 +26,10 @@ internal static class Proposal
         var (writer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
         if (writer is null && queue.Find(p => p.Operation.IsWrite && p.Operation.IsSatisfiedBy(current)) is { } next)
         {
+            // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
             var expiresAt = next.Operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
-            (writer, written) = (next, tombstone with { Value = next.Operation.Value, ExpiresAt = expiresAt });
+            writer = next;
+            written = tombstone with { Value = next.Operation.Value, ExpiresAt = expiresAt };
             (writer.Attempts ??= []).Add(written);
             record = ConsistentRow.Successor(latest, written, configuration.Voters, self);
             current = ConsistentRow.LiveValueOf(record, now);

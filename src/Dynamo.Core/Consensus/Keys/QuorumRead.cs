@@ -17,6 +17,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
 
     public void Start()
     {
+        // This voter counts itself, which requires its row to be durable.
         if (group.Rows.Read(key, out var isQueued) is not { } row || isQueued || !MayReturn(row))
         {
             FallBack();
@@ -24,7 +25,8 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         }
 
         Node.Effects.Observe(Observation.ReplicaRead.Instance);
-        (_row, _votes) = (row, new VoteCount(_configuration));
+        _row = row;
+        _votes = new VoteCount(_configuration);
         _votes.Expect(_ownIndex);
         Count(Node.Self, agrees: true);
     }

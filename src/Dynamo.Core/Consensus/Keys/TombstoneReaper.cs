@@ -101,6 +101,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     {
         if (response is not TombstoneCheckReply reply || !_responses.Add(from, isGranted: true)) return;
         _vetoed.UnionWith(reply.Vetoed);
+
+        // A majority is not enough: a voter that has missed the tombstone would be the only one left with a value.
         if (!_responses.IsUnanimous) return;
 
         var batch = _batch;
@@ -125,7 +127,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     {
         var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
         var mayReap = group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
-        (nextDue, _hasExpiryBacklog) = (Instant.Never, false);
+        nextDue = Instant.Never;
+        _hasExpiryBacklog = false;
         if (!Node.ReachesMajority(group.Configuration)) return [];
 
         foreach (var (key, (dueAt, isTombstone)) in _dueAt.ToArray())
