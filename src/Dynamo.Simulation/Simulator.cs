@@ -56,6 +56,9 @@ internal sealed partial class Simulator
 
     public Recorder Recorder { get; }
 
+    /// <summary>The observer of the consensus protocol's rules; null in runs without consistent keys.</summary>
+    public ConsensusInvariants? Invariants { get; set; }
+
     public ContextCodec Contexts { get; }
 
     /// <summary>Virtual microseconds since the start.</summary>
@@ -199,7 +202,7 @@ internal sealed partial class Simulator
         node.Incarnation++;
         node.WakeAt = node.PausedUntil = node.FreeAt = 0;
         var (survivors, lost) = node.Disk.Crash(_diskRandom, torn);
-        foreach (var write in survivors) Recorder.Durable(node.Name, write.Changes, Now);
+        foreach (var write in survivors) OnDurable(node, write);
         if (wipe) lost.AddRange(node.Disk.Wipe());
         Recorder.Destroyed(node.Name, lost, Disks, Now);
         Action<Outcome?>[] waiting = [.. node.Clients.Values];
@@ -216,7 +219,7 @@ internal sealed partial class Simulator
         Step(node, static (machine, now, effects) => machine.Stop(now, effects));
         node.Disk.BeginSync();
         foreach (var (write, result) in node.Disk.EndSync(fails: false))
-            if (result.Ok) Recorder.Durable(node.Name, write.Changes, Now);
+            if (result.Ok) OnDurable(node, write);
         Kill(node);
         return true;
     }
@@ -386,6 +389,7 @@ internal sealed partial class Simulator
                 if (reply.Outcome is not Listing { Last: false }) node.Clients.Remove(reply.Request.Value);
                 var outcome = _mutant?.OnReply(reply.Outcome) ?? reply.Outcome;
                 Trace.AddToHash(Now, EventKind.Call, node.Index, Trace.Of(outcome));
+                Invariants?.Messages.OnOutcome(node, reply.Request, outcome);
                 done(outcome);
                 break;
             case Effect.StartOver startOver:
@@ -416,6 +420,7 @@ internal sealed partial class Simulator
         }
 
         if (message is ForwardPut forward) Recorder.Forwarded(forward.Request);
+        Invariants?.Messages.OnRequest(node, NodeOf(to), message);
         if (_mutant is null)
         {
             Transmit(node.Index, _indexByName[to.Name], message);
@@ -428,6 +433,7 @@ internal sealed partial class Simulator
 
     private void Transmit(int from, int to, Message message)
     {
+        Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], message);
         var (copies, first, second) = Network.Route(from, to);
         if (copies == 0) return;
         // Encode once when sending; each copy is decoded separately on arrival.
@@ -445,6 +451,12 @@ internal sealed partial class Simulator
         if (_mutant?.ReportsDurableEarly == true)
             _events.Add(Now + 1, new SimulatedEvent(EventKind.ReportedEarly, node.Index, -1, node.Incarnation, write.Id));
         if (!node.Disk.IsSyncing) BeginSync(node);
+    }
+
+    private void OnDurable(SimulatedNode node, in DiskWrite write)
+    {
+        Recorder.Durable(node.Name, write.Changes, Now);
+        Invariants?.Stores.OnDurable(node, write.Changes);
     }
 
     private void BeginSync(SimulatedNode node)
@@ -465,7 +477,7 @@ internal sealed partial class Simulator
         var ended = node.Disk.EndSync(fails);
         Trace.AddToHash(Now, EventKind.Synced, node.Index, (ulong)ended.Count * 2 + (fails ? 1UL : 0));
         foreach (var (write, result) in ended)
-            if (result.Ok) Recorder.Durable(node.Name, write.Changes, Now);
+            if (result.Ok) OnDurable(node, write);
         if (node.Disk.HasQueuedWrites) BeginSync(node);
         foreach (var (write, result) in ended)
         {

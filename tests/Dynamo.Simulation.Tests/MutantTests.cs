@@ -60,12 +60,18 @@ public class MutantTests
         for (var i = 0UL; i < MaxSeeds; i++)
         {
             var seed = FirstSeeds.GetValueOrDefault(name, 1UL) + i;
-            var exit = Runs.Of(bug.Profile, seed, mutant: name).ExitCode;
+            var report = Runs.Of(bug.Profile, seed, mutant: name);
+            var exit = ExitCodeWithoutInvariants(report);
             // A seed that also fails without the planted bug proves nothing.
             if (exit is SimulationReport.Wrong or SimulationReport.NotAlive
                 && Runs.Of(bug.Profile, seed).ExitCode != SimulationReport.Clean) continue;
-            if (exit is SimulationReport.Wrong or SimulationReport.NotAlive) return;
-            Assert.Equal(SimulationReport.Clean, exit);
+            if (exit is SimulationReport.Wrong or SimulationReport.NotAlive)
+            {
+                if (bug.Profile == FaultProfile.Consistent) Assert.Contains(report.Verdict.Findings, IsInvariant);
+                return;
+            }
+
+            Assert.True(exit == SimulationReport.Clean, report.Crash);
         }
 
         Assert.Fail($"{name} survived {MaxSeeds} seeds of {bug.Profile}.");
@@ -77,4 +83,12 @@ public class MutantTests
         Assert.True(PlantedBug.All.Length >= 12, $"There are only {PlantedBug.All.Length} planted bugs.");
         Assert.All(PlantedBug.All, static bug => Assert.NotNull(FaultProfile.Find(bug.Profile)));
     }
+
+    private static bool IsInvariant(Finding finding) => finding.Checker == ConsensusInvariants.Name;
+
+    // The invariants share the protocol's concepts, so the checkers must catch each bug without them.
+    private static int ExitCodeWithoutInvariants(SimulationReport report) =>
+        report.ExitCode == SimulationReport.Wrong && report.Verdict.Findings.All(IsInvariant)
+            ? SimulationReport.Clean
+            : report.ExitCode;
 }

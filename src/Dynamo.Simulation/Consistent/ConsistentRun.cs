@@ -16,6 +16,7 @@ internal sealed class ConsistentRun
     private ConsistentRun(Simulator simulator)
     {
         _simulator = simulator;
+        _simulator.Invariants = new ConsensusInvariants(simulator);
         _groups = new ConsensusMonitor(simulator);
         _faults = new FaultInjector(simulator, _groups.TryDamage);
         _workload = new ConsistentWorkload(simulator);
@@ -35,11 +36,13 @@ internal sealed class ConsistentRun
         if (mutant is ConsensusMutant consensus) consensus.Simulator = run._simulator;
         var livenessViolation = run.RunPhases();
         var history = run._workload.History;
+        var verdict = run.Check();
+        if (run._simulator.Invariants!.FirstViolation is { } violation) verdict.Add(ConsensusInvariants.Name, violation);
         return new SimulationReport
         {
             Environment = environment,
             NotLive = livenessViolation,
-            Verdict = run.Check(),
+            Verdict = verdict,
             Acknowledged = history.Count(static o => o is { Action: not RegisterAction.Get, Outcome: RegisterOutcome.Ok }),
             Consistent = new ConsistentCoverage(history, run._groups.HighestEpoch, run._groups.Damaged, run._loss.WasAccepted),
             VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
