@@ -33,7 +33,7 @@ internal static class PrivateFiles
     /// <summary>Replaces a file atomically with the given text, in UTF-8.</summary>
     public static void WriteAllText(string path, string text) => WriteAllBytes(path, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Replaces a file atomically, so that a concurrent reader never sees part of it.</summary>
+    /// <summary>Replaces a file atomically and durably. A concurrent reader never sees part of it.</summary>
     public static void WriteAllBytes(string path, byte[] bytes)
     {
         var temporary = path + ".new";
@@ -41,10 +41,11 @@ internal static class PrivateFiles
         using (var file = Open(temporary, FileMode.CreateNew))
         {
             file.Write(bytes);
-            file.Flush(flushToDisk: true);
+            DiskSync.File(file);
         }
 
         File.Move(temporary, path, overwrite: true);
+        DiskSync.ParentOf(path);
     }
 
     /// <summary>Appends text in UTF-8, creating the file if it is missing.</summary>

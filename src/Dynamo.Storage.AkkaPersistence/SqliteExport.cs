@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -29,8 +30,7 @@ internal sealed class SqliteExport : IStoreExport
             var options = new SqliteOptions { Folder = export.Folder };
             using (var copy = new Connection(export.Database, options, readOnly: false))
                 copy.Execute($"UPDATE tally SET opened = {openings}");
-            using var file = new FileStream(export.Database, FileMode.Open, FileAccess.ReadWrite);
-            file.Flush(flushToDisk: true);
+            DiskSync.File(export.Database);
             return export;
         }
         catch (Exception fault)

@@ -27,6 +27,7 @@ public static class CompactedStore
             Copy(path, draft);
             var before = new FileInfo(path).Length;
             File.Move(draft, path, overwrite: true);
+            DiskSync.Directory(folder);
             return (before, new FileInfo(path).Length);
         }
         catch (SqliteFailure fault)
@@ -59,7 +60,6 @@ public static class CompactedStore
         }
 
         if (File.Exists(path + "-wal")) throw new StorageOpenException($"{path} is open in another program.");
-        using var written = new FileStream(draft, FileMode.Open, FileAccess.ReadWrite);
-        written.Flush(flushToDisk: true);
+        DiskSync.File(draft);
     }
 }

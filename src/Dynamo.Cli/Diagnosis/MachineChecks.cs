@@ -123,7 +123,7 @@ internal static class MachineChecks
             using (var file = new FileStream(probe, FileMode.CreateNew, FileAccess.Write, FileShare.None, 4096, FileOptions.DeleteOnClose))
             {
                 file.WriteByte(1);
-                file.Flush(flushToDisk: true);
+                DiskSync.File(file);
             }
 
             return Finding.Ok("disk", $"{path} can be written and flushed.");

@@ -79,7 +79,8 @@ public sealed record BackupManifest
     {
         using var file = PrivateFiles.Open(Path.Combine(folder, FileName), FileMode.Create);
         JsonSerializer.Serialize(file, this, Json);
-        file.Flush(flushToDisk: true);
+        DiskSync.File(file);
+        DiskSync.Directory(folder);
     }
 
     /// <summary>Reads a manifest without checking the files; returns null if it is missing or malformed.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Dynamo.Platform;
 using Microsoft.Win32.SafeHandles;
 using SQLitePCL;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Cli.Bench;
+using Dynamo.Platform;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -39,7 +40,7 @@ internal static class DiskScenario
         {
             var began = Stopwatch.GetTimestamp();
             RandomAccess.Write(file, page, i % FilePages * (long)PageBytes);
-            RandomAccess.FlushToDisk(file);
+            DiskSync.Data(file, path);
             took.Record(Stopwatch.GetElapsedTime(began));
             var early = (Every * (i + 1)) - Stopwatch.GetElapsedTime(start);
             if (early > TimeSpan.Zero) cancel.WaitHandle.WaitOne(early);

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
 using Dynamo.Cli.Bench;
+using Dynamo.Platform;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -86,7 +87,7 @@ internal static class SizesScenario
             cancel.ThrowIfCancellationRequested();
             var began = Stopwatch.GetTimestamp();
             RandomAccess.Write(file, values, at);
-            RandomAccess.FlushToDisk(file);
+            DiskSync.Data(file, path);
             took.Record(Stopwatch.GetElapsedTime(began));
         }
     }

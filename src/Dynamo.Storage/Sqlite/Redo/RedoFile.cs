@@ -33,7 +33,7 @@ internal sealed class RedoFile : IDisposable
         {
             _stream = PrivateFiles.Open(Path, FileMode.OpenOrCreate, share: FileShare.ReadWrite | FileShare.Delete);
             (_handle, Length) = (_stream.SafeFileHandle, _stream.Length);
-            DiskSync.Directory(System.IO.Path.GetDirectoryName(System.IO.Path.GetFullPath(Path))!);
+            DiskSync.ParentOf(Path);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -77,7 +77,7 @@ internal sealed class RedoFile : IDisposable
     {
         try
         {
-            DiskSync.Data(_handle);
+            DiskSync.Data(_handle, Path);
         }
         catch (Exception fault) when (IsIoFault(fault))
         {
