@@ -68,6 +68,9 @@ internal sealed class ConsensusNode
 
     public bool IsStoreOverloaded => Store.Backlog >= Settings.MaxStoreBacklog;
 
+    /// <summary>The rejection of an operation that needs a trusted clock.</summary>
+    public CallStatus ClockRejection => View.SpokenLevel >= 7 ? CallStatus.UntrustedClock : CallStatus.NotVoter;
+
     public void Send(NodeId to, Message message) => Effects.Send(to, message);
 
     /// <summary>Sends a request to the reachable voters, including this node, and returns the count to fill.</summary>

@@ -144,7 +144,7 @@ public static partial class WireCodec
             Id(ref from), new WriteTicket(from.Fixed64(), from.Fixed64(), from.Number()), KeyWithPosition(ref from),
             Operation(ref from), Span(ref from)),
         MessageTag.ConsistentReply => new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.WrongSession), from.Fixed64(),
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.UntrustedClock), from.Fixed64(),
             RecordCodec.ReadRecord(ref from)),
         MessageTag.PaxosPrepare =>
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),

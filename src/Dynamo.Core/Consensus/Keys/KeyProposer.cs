@@ -135,8 +135,19 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private void SendAccept()
     {
         Invariant.Holds(group.Serves(_ballot.Epoch), "A round ends with its epoch.");
+        if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
+    }
+
+    // An expiry is permanent, so a clock that may be wrong must neither cause nor schedule one. Returning a value that
+    // has not expired by such a clock is safe: at worst the value expires late. Returns false if the round has ended.
+    private bool RejectWhatNeedsClock()
+    {
+        var looksExpired = _latest.Record.NextExpiry <= Node.Now.Microseconds;
+        Fail(Node.ClockRejection, pending => looksExpired || pending.Operation.Ttl is not null);
+        if (_queue.Count == 0) Finish();
+        return _queue.Count > 0;
     }
 
     private void Broadcast(Phase phase, Message message, Record record)

@@ -45,9 +45,8 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     public void Enqueue(Key key, PendingOperation pending)
     {
         var proposer = _busyKeys.GetValueOrDefault(key);
-
-        // A wrong clock would expire values early or late.
-        if (!group.IsServing || node.View.Clock.IsWrong) pending.Respond(node, CallStatus.NotVoter);
+        if (!group.IsServing) pending.Respond(node, CallStatus.NotVoter);
+        else if (node.View.Clock.IsWrong) pending.Respond(node, node.ClockRejection);
         else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
         else (proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key))).Enqueue(pending);
     }
