@@ -87,6 +87,8 @@ public sealed class HostedNode : IAsyncDisposable
     {
         using var limit = new CancellationTokenSource(_config.HttpDrainTimeout);
         await Task.WhenAll(_http?.Drain(limit.Token) ?? Task.CompletedTask, _riak?.Drain(limit.Token) ?? Task.CompletedTask).ConfigureAwait(false);
+        // An HTTP request may need several requests of the node, so the node accepts them until here.
+        await Actors.Drain(limit.Token).ConfigureAwait(false);
     }
 
     /// <summary>Stops the node. Acknowledged writes remain in the store.</summary>

@@ -1,3 +1,4 @@
+using Akka.Remote;
 using Dynamo.Core;
 
 namespace Dynamo.Actors;
@@ -20,6 +21,12 @@ internal sealed class CoordinatorActor : MachineActor
     private CoordinatorActor(NodeWiring wiring, Coordinator coordinator)
         : base(wiring, coordinator) => _coordinator = coordinator;
 
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
+        base.PreStart();
+    }
+
     protected override bool OnInput(object message, Instant now)
     {
         switch (message)
@@ -35,6 +42,11 @@ internal sealed class CoordinatorActor : MachineActor
                 return true;
             case KeysChanged changed:
                 _coordinator.Take(changed.Keys.Contexts);
+                return true;
+            case DisassociatedEvent closed:
+                var address = closed.RemoteAddress.ToString();
+                foreach (var (node, _) in Wiring.State.Peers.Where(peer => peer.Value.Address == address))
+                    _coordinator.OnMessage(Wiring.Self, new PeerDisconnected(node), now, Effects);
                 return true;
             case ReadNextPage read:
                 _coordinator.ReadOn(read.Listing.Request, now, Effects);
@@ -53,6 +65,7 @@ internal sealed class CoordinatorActor : MachineActor
         Wiring.Telemetry.RequestsInFlight = _coordinator.InFlight;
         Wiring.Requests.Limit = _coordinator.DoorLimit;
         Wiring.State.BackgroundShare = _coordinator.Background.Share;
+        if (_coordinator.IsDrained) Wiring.State.Drained.TrySetResult();
     }
 
     protected override void OnReply(RequestId request, Outcome outcome)

@@ -55,6 +55,9 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
     /// <summary>Completes when the backup is no longer being read.</summary>
     public TaskCompletionSource Restored { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Completes when the node can stop without interrupting a request.</summary>
+    public TaskCompletionSource Drained { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     /// <summary>Completes with the store's initial content when the node must restart with an empty store.</summary>
     public TaskCompletionSource<IReadOnlyList<StoreChange>> ResetRequired { get; } =
         new(TaskCreationOptions.RunContinuationsAsynchronously);

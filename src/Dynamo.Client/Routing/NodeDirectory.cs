@@ -80,22 +80,22 @@ internal sealed class NodeDirectory
     /// Requests in flight reveal a node that is stalled by its disk, garbage collection or hinted handoff. Using one
     /// owner for all writes of a key keeps version vectors short, so the first is skipped only if it has more than
     /// twice as many in flight. A new member is avoided until it has responded, because connecting takes about a
-    /// hundred times as long as a request.
+    /// hundred times as long as a request. So is a node that was not ready a moment ago, because it may be stopping.
     /// Source: DeCandia et al., Dynamo (SOSP 2007), section 5 (any of the top N nodes may coordinate).
     /// </remarks>
     public int ChooseOwner(ReadOnlySpan<int> owners, Instant now)
     {
-        int first = -1, leastLoaded = -1, newMember = -1;
+        int first = -1, leastLoaded = -1, lastResort = -1;
         var limit = NearestOf(owners, now) is { } nearest ? RoundTripEstimator.EquivalenceLimit(nearest) : TimeSpan.MaxValue;
         foreach (var index in owners)
         {
             if (!_health[index].IsHealthy || _health[index].EffectiveDistance(now, MaxRoundTrip) > limit) continue;
-            if (_health[index].IsNewMember) newMember = index;
+            if (_health[index].IsNewMember || now < _health[index].AvoidUntil) lastResort = index;
             else if (first < 0) first = leastLoaded = index;
             else if (_health[index].InFlight < _health[leastLoaded].InFlight) leastLoaded = index;
         }
 
-        if (first < 0) return newMember;
+        if (first < 0) return lastResort;
         return _health[first].InFlight > 2 * _health[leastLoaded].InFlight ? leastLoaded : first;
     }
 
@@ -126,19 +126,19 @@ internal sealed class NodeDirectory
         return nearest;
     }
 
-    /// <summary>Returns the next healthy node round-robin, a new member only as a last resort; -1 if none.</summary>
-    public int NextHealthy(ref int cursor)
+    /// <summary>Returns the next healthy node round-robin, an avoided one only as a last resort; -1 if none.</summary>
+    public int NextHealthy(ref int cursor, Instant now)
     {
-        var newMember = -1;
+        var lastResort = -1;
         for (var i = 0; i < _health.Length; i++)
         {
             var index = ++cursor % _health.Length;
             if (!_health[index].IsHealthy) continue;
-            if (!_health[index].IsNewMember) return index;
-            newMember = index;
+            if (!_health[index].IsNewMember && now >= _health[index].AvoidUntil) return index;
+            lastResort = index;
         }
 
-        return newMember;
+        return lastResort;
     }
 
     /// <summary>One node's health, load and distance, as observed by this client.</summary>
@@ -150,6 +150,9 @@ internal sealed class NodeDirectory
 
         /// <summary>The time of the node's last message.</summary>
         public Instant LastHeard { get; private set; }
+
+        /// <summary>The time until which other nodes are preferred, because this one was not ready.</summary>
+        public Instant AvoidUntil { get; set; }
 
         /// <summary>The time of the last liveness probe.</summary>
         public Instant LastPinged { get; set; }

@@ -129,7 +129,7 @@ internal sealed partial class RequestRouter
     {
         _lastRefresh = now;
         _nextRefresh = now + _settings.NodeTimeout;
-        var node = _nodes?.NextHealthy(ref _refreshCursor) ?? -1;
+        var node = _nodes?.NextHealthy(ref _refreshCursor, now) ?? -1;
         if (node >= 0) RequestRing(_nodes!.NodeAt(node), _nodes.HealthOf(node), now, effects);
         if (node < 0 || _unansweredRefreshes >= MaxUnanswered) effects.Add(RouterEffect.AskContacts.Instance);
         _unansweredRefreshes++;

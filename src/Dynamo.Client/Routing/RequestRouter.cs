@@ -22,6 +22,9 @@ internal sealed partial class RequestRouter
     /// <summary>The outcome of requests that had not been sent when the client stopped.</summary>
     public static readonly NotReady Stopped = new("The client has stopped.");
 
+    // Longer than a node takes from its last rejection to closing its connections, which would lose a write's outcome.
+    private static readonly TimeSpan NotReadyPenalty = TimeSpan.FromSeconds(5);
+
     private readonly RouterSettings _settings;
     private readonly Dictionary<ulong, RoutedRequest> _requests = [];
     private readonly PriorityQueue<ulong, Instant> _timers = new();
@@ -146,6 +149,7 @@ internal sealed partial class RequestRouter
         }
 
         routed.MarkRejected(correlation, outcome);
+        if (outcome is NotReady && _nodes?.Find(from) is { } health) health.AvoidUntil = now + NotReadyPenalty;
         // If another node may still be executing the write, wait for its response unless resending is safe.
         if (routed.MayHaveExecuted && !routed.MayResend(_settings.Resend)) return;
         if (TryNext(routed, now, effects)) return;
@@ -355,7 +359,7 @@ internal sealed partial class RequestRouter
         }
 
         // The only reachable nodes may be outside the preference list.
-        if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor) is var other and >= 0 && !routed.HasTried(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
+        if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor, now) is var other and >= 0 && !routed.HasTried(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
         if (chosen.IsNone) return false;
         var correlation = routed.Begin(chosen, _nodes.Find(chosen)!, now);
         effects.Add(new RouterEffect.Send(chosen, correlation, WithTimeout(routed, now)));
@@ -369,7 +373,7 @@ internal sealed partial class RequestRouter
         // A bucket's polls all start at the head of one preference list, so that only one node follows its logs.
         if (routed.Request is WatchRequest) return default;
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
-            ? _nodes!.NextHealthy(ref _roundRobinCursor)
+            ? _nodes!.NextHealthy(ref _roundRobinCursor, now)
             : _nodes!.ChooseOwner(list[..Math.Min(list.Length, ReplicationFactorOf(routed.Key.Bucket))], now);
         return node >= 0 ? _nodes.NodeAt(node) : default;
     }

@@ -22,6 +22,7 @@ internal sealed class InFlightConsistent : InFlightRequest
     private Instant _retryAt = Instant.Never;
     private int _passes, _calls, _owners, _reachableOwners;
     private bool _mayReachMajority;
+    private NodeId _untrustedClock;
     private Outcome? _outcome;
 
     public InFlightConsistent(CoordinatingNode node, RequestOrigin origin, GetRequest get)
@@ -56,6 +57,9 @@ internal sealed class InFlightConsistent : InFlightRequest
 
     private QuorumKind Quorum => _write is null ? QuorumKind.PR : QuorumKind.PW;
 
+    /// <summary>Returns whether a call to a voter is in flight.</summary>
+    public bool IsCalling(NodeId voter) => _outcome is null && _state != State.BackingOff && _voter == voter;
+
     public override void Start(Instant now, Effects effects)
     {
         StopLagTimer(now);
@@ -70,7 +74,10 @@ internal sealed class InFlightConsistent : InFlightRequest
         // A read can use the late result of an earlier call.
         var isCurrent = _state != State.BackingOff && from == _voter && reply.Sequence == _ticket.Sequence;
         if (!isCurrent && (_write is not null || reply.Status != CallStatus.Done)) return;
-        if (_write is not null) Node.Tickets.SetSession(from, reply.Session);
+
+        // The session of a stopping voter is not kept, so that no later write is sent to it unannounced.
+        var isStopping = Node.Voters.IsStopping(from, now);
+        if (_write is not null && !isStopping) Node.Tickets.SetSession(from, reply.Session);
 
         switch (reply.Status)
         {
@@ -81,10 +88,15 @@ internal sealed class InFlightConsistent : InFlightRequest
                 _outcome = new ConditionFailed(KeyExists: reply.Status == CallStatus.FailedOnExistingKey);
                 break;
             case CallStatus.WrongSession when _state == State.Querying:
-                Call(from, _operation, now, effects);
+                if (isStopping) CallNext(now, effects);
+                else Call(from, _operation, now, effects);
                 break;
             case CallStatus.WrongSession or CallStatus.Unknown:
                 _outcome = Failure(mayTakeEffect: true);
+                break;
+            case CallStatus.UntrustedClock:
+                _untrustedClock = from;
+                CallNext(now, effects);
                 break;
             default:
                 CallNext(now, effects);
@@ -150,14 +162,18 @@ internal sealed class InFlightConsistent : InFlightRequest
         // Any voter can serve a read on which the voters agree, and using this one saves a round trip.
         if (_write is null && _passes == 0 && reachable.IndexOf(Node.Self) > 0)
             _candidates.Enqueue((Node.Self, ConsistentOperation.ReadIfAgreed));
-        foreach (var owner in reachable) _candidates.Enqueue((owner, _operation));
+        foreach (var owner in reachable)
+            if (!Node.Voters.IsAvoided(owner, now)) _candidates.Enqueue((owner, _operation));
+        foreach (var owner in reachable)
+            if (Node.Voters.IsAvoided(owner, now)) _candidates.Enqueue((owner, _operation));
         CallNext(now, effects);
     }
 
     private void CallNext(Instant now, Effects effects)
     {
-        if (_candidates.TryDequeue(out var next))
+        while (_candidates.TryDequeue(out var next))
         {
+            if (Node.Voters.IsStopping(next.Voter, now)) continue;
             Call(next.Voter, next.Operation, now, effects);
             return;
         }
@@ -165,7 +181,10 @@ internal sealed class InFlightConsistent : InFlightRequest
         var backoff = TimeSpan.FromTicks(Math.Min(FirstBackoff.Ticks << Math.Min(_passes++, 8), MaxBackoff.Ticks));
         _state = State.BackingOff;
         _retryAt = now + backoff;
-        if (!_mayReachMajority || _retryAt >= RequestDeadline) _outcome = Failure(mayTakeEffect: false);
+        if (_mayReachMajority && _retryAt < RequestDeadline) return;
+        _outcome = _untrustedClock.IsNone ? Failure(mayTakeEffect: false) : new NotReady(
+            $"The request depends on a TTL, and a majority of the members has not confirmed {_untrustedClock}'s clock. "
+            + "Synchronize the clocks with NTP, and start the members that are down.");
     }
 
     private void Call(NodeId voter, ConsistentOperation operation, Instant now, Effects effects)

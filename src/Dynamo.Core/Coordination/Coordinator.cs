@@ -20,6 +20,7 @@ public sealed class Coordinator : INodeMachine
     private ContextCodec _localCodec;
     private ContextCodec? _remoteCodec;
     private ulong _nextId;
+    private NodeDrain? _drain;
 
     // The latest ring state, the latest one whose earlier requests have all ended, and how many are still in flight.
     private ulong _awaitedStamp;
@@ -61,8 +62,12 @@ public sealed class Coordinator : INodeMachine
     internal Func<ClusterLink, ContextCodec> LoadRemoteCodec { private get; init; } = static link => ContextCodec.For(link.ClusterId);
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
-    public Instant Deadline =>
-        Instant.Min(Background.Deadline, _deadlines.TryPeek(out _, out var deadline) ? deadline : Instant.Never);
+    public Instant Deadline => Instant.Min(
+        Instant.Min(Background.Deadline, _drain?.Deadline ?? Instant.Never),
+        _deadlines.TryPeek(out _, out var deadline) ? deadline : Instant.Never);
+
+    /// <summary>Whether, after <see cref="BeginDrain"/>, the node can stop without interrupting a request.</summary>
+    internal bool IsDrained => _drain is { IsComplete: true } && Open == 0;
 
     /// <summary>Replaces the context codec after the cluster's keys have changed.</summary>
     public void Take(ContextCodec contexts)
@@ -113,6 +118,23 @@ public sealed class Coordinator : INodeMachine
                 break;
             case VoterRestarted restarted:
                 _node.Tickets.SetSession(restarted.Node, 0);
+                _node.Voters.OnRestarted(restarted.Node);
+                break;
+            case PeerDisconnected lost:
+                // A write without a session cannot take effect, so it may go to the next owner if there is no response.
+                _node.Tickets.SetSession(lost.Node, 0);
+                _node.Voters.OnDisconnected(lost.Node, now);
+                break;
+            case NodeStopping notice:
+                _node.Tickets.SetSession(from, 0);
+                _node.Voters.OnStopping(from, now);
+                if (notice.WantsReply) effects.Send(from, new NodeStoppingReply(HasCallsAt(from)));
+                break;
+            case NodeStoppingReply reply:
+                _drain?.OnReply(from, reply, now);
+                break;
+            case BeginDrain when View is not null:
+                _drain ??= new NodeDrain(_settings, now);
                 break;
             case ForwardPut forward:
                 OnForward(from, forward, now, effects);
@@ -141,6 +163,7 @@ public sealed class Coordinator : INodeMachine
     public void OnTime(Instant now, Effects effects)
     {
         Background.OnTime(now);
+        _drain?.OnTime(View!, now, effects);
         while (_deadlines.TryPeek(out var id, out var deadline) && deadline <= now)
         {
             _deadlines.Dequeue();
@@ -169,6 +192,9 @@ public sealed class Coordinator : INodeMachine
     private RequestId NextId() => new(++_nextId);
 
     private InFlightRequest? Find(RequestId id) => _inFlight.GetValueOrDefault(id);
+
+    private bool HasCallsAt(NodeId voter) =>
+        _inFlight.Values.OfType<InFlightConsistent>().Any(request => request.IsCalling(voter));
 
     // Called after every input: responds once the outcome is known, then removes the request or schedules its timer.
     private void Advance(InFlightRequest request, Instant now, Effects effects)
@@ -261,7 +287,7 @@ public sealed class Coordinator : INodeMachine
     {
         var requested = UpdateRequest.Read(received);
         var request = CreateInFlight(requested, origin);
-        if (Validate(requested) is { } rejection)
+        if ((_drain is null ? Validate(requested) : new NotReady($"{_self} is stopping.")) is { } rejection)
         {
             Respond(request, rejection, now, effects);
             return;

@@ -51,7 +51,9 @@ internal static class MessageTable
         GroupSurvey => new(Tag.GroupSurvey, 6, To.Consensus),
         GroupSurveyReply => new(Tag.GroupSurveyReply, 6, To.Consensus),
         AcceptLoss or RowDamaged => new(NodeLocal, 0, To.Consensus),
-        VoterRestarted => new(NodeLocal, 0, To.Coordinator),
+        VoterRestarted or PeerDisconnected or BeginDrain => new(NodeLocal, 0, To.Coordinator),
+        NodeStopping => new(Tag.NodeStopping, 7, To.Coordinator),
+        NodeStoppingReply => new(Tag.NodeStoppingReply, 7, To.Coordinator),
 
         // Listings and secondary indexes.
         ListPage => new(Tag.ListPage, 0, To.Lister, Request),

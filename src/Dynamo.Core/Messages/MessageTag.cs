@@ -78,6 +78,8 @@ internal enum MessageTag : byte
     ChangesGetReply = 131,
     SummaryGet = 150,
     SummaryGetReply = 151,
+    NodeStopping = 210,
+    NodeStoppingReply = 211,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>

@@ -192,6 +192,12 @@ public static partial class WireCodec
                 Entries(to, m.Entries);
                 to.Bool(m.Last);
                 break;
+            case NodeStopping m:
+                to.Bool(m.WantsReply);
+                break;
+            case NodeStoppingReply m:
+                to.Bool(m.HasCalls);
+                break;
             case TreeDoubt m:
                 Partition(to, m.Partition);
                 break;
@@ -306,6 +312,8 @@ public static partial class WireCodec
             MessageTag.LeaseReply => new LeaseReply(Id(ref from), Partition(ref from), from.Number(), from.Bool()),
             MessageTag.ReapRemove or MessageTag.ReapedIs or MessageTag.ReapedAsk or MessageTag.ReapedReply => RemovalMessage((MessageTag)tag, ref from),
             MessageTag.FenceIs => new FenceIs(Fence(ref from)),
+            MessageTag.NodeStopping => new NodeStopping(from.Bool()),
+            MessageTag.NodeStoppingReply => new NodeStoppingReply(from.Bool()),
             MessageTag.TreeDoubt => new TreeDoubt(Partition(ref from)),
             var other when IsConsensus(other) => ReadConsensus(other, ref from),
             _ => null,

@@ -9,7 +9,7 @@ public class WireTagTests
 {
     private static readonly Type[] LocalOnly = 
     [
-        typeof(RowsChanged),
+        typeof(RowsChanged), typeof(BeginDrain), typeof(PeerDisconnected),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
@@ -57,7 +57,8 @@ public class WireTagTests
             + " GroupSurvey=116 GroupSurveyReply=117"
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
-            + " SummaryGet=150 SummaryGetReply=151",
+            + " SummaryGet=150 SummaryGetReply=151"
+            + " NodeStopping=210 NodeStoppingReply=211",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30", Numbers<RequestTag>());

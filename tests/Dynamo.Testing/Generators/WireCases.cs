@@ -48,6 +48,8 @@ internal static class WireCases
             Any.Many(r, 4, static x => new TrafficSample(
                 TimeSpan.FromTicks(x.Below(1 << 30)), Any.Many(x, 27, static y => (long)y.Below(1000)), [])))),
         .. AnyConsensus.Messages,
+        r => new NodeStopping(r.Chance(0.5)),
+        r => new NodeStoppingReply(r.Chance(0.5)),
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),
