@@ -136,6 +136,9 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             case ClusterIdentityChanged identity:
                 _identity = identity;
                 break;
+            case SelfCheck:
+                _wiring.Actors.Ring.Tell(message);
+                break;
             case HelloTick:
                 _assembler.Expire(_wiring.Clock.Now);
                 _connections.OnTime(_wiring.Clock.Now, _peerEffects);

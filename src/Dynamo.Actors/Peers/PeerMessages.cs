@@ -27,3 +27,9 @@ internal sealed record ClusterIdentityChanged(string Process, string AkkaCluster
 /// <summary>A change in whether the members reject this node.</summary>
 /// <param name="Rejection">The reason, or null once the node is accepted again.</param>
 internal sealed record AcceptanceChanged(string? Rejection) : INoSerializationVerificationNeeded;
+
+/// <summary>A message that <see cref="PeerActor"/> returns to the ring actor; see <see cref="LocalHealth"/>.</summary>
+internal sealed class SelfCheck : INoSerializationVerificationNeeded
+{
+    public static readonly SelfCheck Instance = new();
+}

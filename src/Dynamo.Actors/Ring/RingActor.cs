@@ -11,6 +11,7 @@ internal sealed class RingActor : MachineActor
     private readonly ClusterViewManager _ring;
     private readonly TaskCompletionSource _ready;
     private readonly Dictionary<RequestId, TaskCompletionSource<Outcome>> _pendingUpdates = [];
+    private Instant _nextSelfCheckAt;
 
     /// <summary>Loads the ring from the store.</summary>
     /// <remarks><c>ready</c> completes with the first view, or fails with <see cref="DynamoStartException"/>.</remarks>
@@ -38,7 +39,12 @@ internal sealed class RingActor : MachineActor
                 _ring.OnHeard(active.Node, Effects);
                 return true;
             case ClusterVerdict verdict:
+                // After a pause, the verdict that the pause caused may overtake the timer that reveals the pause.
+                if (now >= _ring.Deadline) _ring.OnTime(now, Effects);
                 _ring.OnVerdict(verdict.Node, verdict.Verdict, Effects);
+                return true;
+            case SelfCheck:
+                _ring.Health.OnSelfCheckCompleted(now);
                 return true;
             case AcceptanceChanged changed:
                 OnAcceptanceChanged(changed.Rejection);
@@ -52,6 +58,14 @@ internal sealed class RingActor : MachineActor
             default:
                 return false;
         }
+    }
+
+    protected override void OnStep()
+    {
+        var now = Wiring.Clock.Now;
+        if (now < _nextSelfCheckAt || !_ring.Health.TryStartSelfCheck(now)) return;
+        _nextSelfCheckAt = now + (Wiring.Settings.PingEvery / 2);
+        Wiring.Actors.Peers.Tell(SelfCheck.Instance);
     }
 
     protected override void OnReply(RequestId request, Outcome outcome)

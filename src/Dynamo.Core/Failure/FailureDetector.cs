@@ -5,6 +5,7 @@ namespace Dynamo.Core;
 /// A peer must have sent an accepted message before it counts as reachable, and a message just received outranks any
 /// verdict. Direct probes (<see cref="Ping"/>) are sent only where Akka cannot help: to a peer without a verdict, to
 /// check a negative verdict, and to all peers when none has been heard, so that a node notices its own isolation.
+/// A node that is itself running late waits longer before it blames its peers (<see cref="LocalHealth"/>).
 /// An unreachable node is never removed from the ring.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.8.3.
 /// </remarks>
@@ -26,6 +27,9 @@ public sealed class FailureDetector
     private bool _hasHeard; // Whether any peer has sent a message in the current interval.
     private Instant _nextProbeAt;
     private Instant _isolationCheckAt = Instant.Never;
+    private Instant? _silentSince; // The time at which all peers were first probed since the last message.
+    private TimeSpan _allowance; // LocalHealth.Allowance as of the last timer.
+    private bool _hasStalled; // Whether this node has run late in the current interval.
 
     /// <summary>Creates a detector for which every peer is unreachable until a message arrives from it.</summary>
     public FailureDetector(NodeId self, IEnumerable<NodeId> members, NodeSettings settings)
@@ -51,6 +55,9 @@ public sealed class FailureDetector
     /// <summary>Whether the isolation has lasted, so that requests that need peers are rejected at once.</summary>
     public bool IsCutOff { get; private set; }
 
+    /// <summary>This node's own recent delays.</summary>
+    internal LocalHealth Health { get; } = new();
+
     /// <summary>Returns whether a peer is reachable.</summary>
     public bool IsReachable(NodeId node) => _peers.TryGetValue(node, out var peer) && peer.IsReachable;
 
@@ -73,6 +80,7 @@ public sealed class FailureDetector
     {
         if (!_peers.TryGetValue(from, out var peer)) return;
         _hasHeard = true;
+        _silentSince = null;
         if (HearsNobody || IsCutOff) Revision++;
         HearsNobody = IsCutOff = false;
         peer.Missed = peer.SilentIntervals = 0;
@@ -87,12 +95,19 @@ public sealed class FailureDetector
     /// <summary>Advances the time: sends the probes that are due and counts the missed ones.</summary>
     public void OnTime(Instant now, Effects effects)
     {
+        if (now < Deadline) return;
+        if (_nextProbeAt != default) DiscountStall(now - Deadline, now);
+        _allowance = Health.Allowance(now);
         CheckIsolation(now);
         if (now < _nextProbeAt) return;
         _nextProbeAt = now + _settings.PingEvery;
+        // A message from any peer in an interval without a stall shows that this node would have seen a response.
+        var allowance = _hasHeard && !_hasStalled ? TimeSpan.Zero : _allowance;
+        _hasStalled = false;
         // With a single peer, a node cannot tell which of the two is isolated.
         var mayBeIsolated = !_hasHeard && _peers.Count > 1;
         _hasHeard = false;
+        if (mayBeIsolated) _silentSince ??= now;
         if (mayBeIsolated && !HearsNobody)
             _isolationCheckAt = now + (_settings.PingEvery / 2)
                 + (_peers.Keys.Min(WayTo) * RoundTripEstimator.TimeoutFactor);
@@ -100,7 +115,7 @@ public sealed class FailureDetector
         var batches = Math.Max(1, (_peers.Count + MaxPingsPerInterval - 1) / MaxPingsPerInterval);
         var at = 0;
         foreach (var (node, peer) in _peers)
-            if (at++ % batches == _turn) EndInterval(node, peer, mayBeIsolated, now, effects);
+            if (at++ % batches == _turn) EndInterval(node, peer, mayBeIsolated, allowance, now, effects);
         _turn = (_turn + 1) % batches;
 
         var misses = Math.Min(MissesUntilIsolated, _settings.SuspectAfter);
@@ -110,6 +125,7 @@ public sealed class FailureDetector
     }
 
     /// <summary>Records Akka.Cluster's verdict on a peer. Late, repeated and false verdicts are legal.</summary>
+    /// <remarks>The host calls <see cref="OnTime"/> first if it is due, so that a stall is known.</remarks>
     internal void OnVerdict(NodeId node, PeerVerdict verdict, Effects effects)
     {
         if (!_peers.TryGetValue(node, out var peer) || peer.Verdict == verdict) return;
@@ -117,8 +133,9 @@ public sealed class FailureDetector
         if (peer is { Verdict: PeerVerdict.None, IsReachable: false }) peer.IsConfirmed = false;
         peer.Verdict = verdict;
         // This node's unanswered heartbeats count as a missed probe. Another member's do not: one observer's bad
-        // connection must not send the whole cluster to fallbacks.
-        if (verdict == PeerVerdict.Unreachable && peer.SilentIntervals >= RecentIntervals)
+        // connection must not send the whole cluster to fallbacks. After a local delay, a real probe must confirm.
+        if (verdict == PeerVerdict.Unreachable && peer.SilentIntervals >= RecentIntervals
+            && _allowance == TimeSpan.Zero)
             peer.Missed = Math.Max(peer.Missed, 1);
         Evaluate(node, peer, effects);
     }
@@ -127,9 +144,20 @@ public sealed class FailureDetector
     internal bool HasHeard(NodeId from) => _hasHeard && !HearsNobody && !IsCutOff
         && _peers.TryGetValue(from, out var peer) && peer is { Heard: true, Missed: 0, IsReachable: true };
 
-    private void EndInterval(NodeId node, Peer peer, bool mayBeIsolated, Instant now, Effects effects)
+    // Time in which this node did not run is not time that it has waited for a response.
+    private void DiscountStall(TimeSpan late, Instant now)
     {
-        if (!peer.Heard && peer.Pinged && now - peer.PingedSince >= WayTo(node) * RoundTripEstimator.TimeoutFactor)
+        if (!Health.OnDelay(late, now)) return;
+        _hasStalled = true;
+        _silentSince += late;
+        foreach (var peer in _peers.Values) peer.PingedSince += late;
+    }
+
+    private void EndInterval(
+        NodeId node, Peer peer, bool mayBeIsolated, TimeSpan allowance, Instant now, Effects effects)
+    {
+        var timeout = (WayTo(node) * RoundTripEstimator.TimeoutFactor) + allowance;
+        if (!peer.Heard && peer.Pinged && now - peer.PingedSince >= timeout)
             peer.Missed = Math.Min(peer.Missed + 1, _settings.SuspectAfter);
         if (!peer.Heard) peer.SilentIntervals = Math.Min(peer.SilentIntervals + 1, RecentIntervals);
         if (!peer.Pinged || peer.Heard) peer.PingedSince = now;
@@ -145,7 +173,7 @@ public sealed class FailureDetector
     {
         if (now < _isolationCheckAt) return;
         _isolationCheckAt = Instant.Never;
-        if (HearsNobody || _hasHeard) return;
+        if (HearsNobody || _hasHeard || now - _silentSince < _allowance) return;
         HearsNobody = true;
         Revision++;
     }

@@ -52,6 +52,9 @@ internal sealed class ClusterViewManager : INodeMachine
 
     public Membership Membership { get; }
 
+    /// <inheritdoc cref="FailureDetector.Health"/>
+    public LocalHealth Health => _detector.Health;
+
     /// <summary>The last published view, or null before <see cref="Start"/>.</summary>
     public ClusterView? View { get; private set; }
 
