@@ -9,7 +9,8 @@ namespace Dynamo.Coordination;
 /// <remarks>
 /// Add <see cref="DefaultConfig"/> to the actor system's configuration, and name <see cref="ConfigPath"/> wherever Akka
 /// asks for a lease. The lock's duration is <c>heartbeat-timeout</c>. A holder that cannot renew the lease is notified
-/// after three quarters of that time, and must stop within the last quarter.
+/// after three quarters of that time, and must stop within the last quarter. A lease that is still held when its actor
+/// system terminates is no longer renewed, and others can acquire it after <c>heartbeat-timeout</c>.
 /// </remarks>
 public sealed class DynamoLease : Lease
 {
@@ -28,6 +29,9 @@ public sealed class DynamoLease : Lease
         }
         """;
 
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly ActorSystem _system;
     private readonly Func<DistributedLock> _createLock;
     private readonly Lock _gate = new();
 
@@ -50,13 +54,17 @@ public sealed class DynamoLease : Lease
         ArgumentNullException.ThrowIfNull(system);
         var config = settings.LeaseConfig.WithFallback(DefaultConfig().GetConfig(ConfigPath));
         var bucket = BucketName.Of(config.GetString("bucket-type"), config.GetString("bucket"));
-        string[] contacts = [.. config.GetStringList("contacts", [])];
+        var contacts = ContactsOf(config);
         var options = new LockOptions
         {
             Duration = settings.TimeoutSettings.HeartbeatTimeout,
             RenewalInterval = settings.TimeoutSettings.HeartbeatInterval,
             Owner = settings.OwnerName,
+            UndoWait = TimeSpan.Zero,
         };
+        _system = system;
+        // The split-brain resolver acquires its lease only once, when there is no time to start a client.
+        LeaseClients.Of(system).Connect(contacts);
         // The split-brain resolver creates its lease while the system starts, before UseClient can be called.
         _createLock = () => LeaseClients.Of(system).For(contacts).CreateLock(bucket, settings.LeaseName, options);
     }
@@ -94,12 +102,51 @@ public sealed class DynamoLease : Lease
     /// <inheritdoc/>
     public override bool CheckLease() => _handle is { IsHeld: true };
 
+    /// <summary>Starts the client, and throws if there is none or a setting is invalid.</summary>
+    internal void Verify() => _createLock();
+
+    // HOCON reads a string as an empty list. An environment variable can supply only a string.
+    private static string[] ContactsOf(Config config) => config.GetValue("contacts") is { } value && value.IsString()
+        ? value.GetString()?.Split([',', ';', ' '], StringSplitOptions.RemoveEmptyEntries) ?? []
+        : [.. config.GetStringList("contacts", [])];
+
+    // The split-brain resolver downs its own side on any failure, so transient ones are retried until the timeout.
     private async Task<bool> TryAcquire(CancellationToken timeout)
     {
         if (CheckLease()) return true;
         _lock ??= _createLock();
-        _handle = await _lock.TryAcquireAsync(timeout).ConfigureAwait(false);
-        return _handle is not null;
+        DynamoException? lastFault = null;
+        while (!timeout.IsCancellationRequested)
+        {
+            // A request to an unresponsive node must leave time for another attempt.
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(timeout);
+            attempt.CancelAfter(Settings.TimeoutSettings.OperationTimeout / 2);
+            try
+            {
+                _handle = await _lock.TryAcquireAsync(attempt.Token).ConfigureAwait(false);
+                if (_handle is { } handle) _ = AbandonOnTermination(handle);
+                return _handle is not null;
+            }
+            catch (DynamoException fault) when (DistributedLock.IsRetryable(fault))
+            {
+                lastFault = fault;
+                await Task.Delay(RetryDelay, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch (OperationCanceledException) when (attempt.IsCancellationRequested)
+            {
+                // The lock recognizes a write of this attempt that took effect.
+            }
+        }
+
+        throw new OperationCanceledException(null, lastFault, timeout);
+    }
+
+    // A supplied client outlives the system, and would renew the lease forever. Releasing it instead would let the
+    // other side of a partition acquire the split-brain resolver's lease before that side has downed itself.
+    private async Task AbandonOnTermination(LockHandle handle)
+    {
+        await _system.WhenTerminated.WaitAsync(handle.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        handle.Abandon();
     }
 
     private async Task<bool> ReleaseIfHeld(CancellationToken timeout)
@@ -142,7 +189,9 @@ public sealed class DynamoLease : Lease
         }
         catch (OperationCanceledException fault)
         {
-            throw new LeaseTimeoutException($"The lease {Settings.LeaseName} was not {verb} within {limit}.", fault);
+            var cause = fault.InnerException is { } last ? $" {last.Message}" : "";
+            throw new LeaseTimeoutException(
+                $"The lease {Settings.LeaseName} was not {verb} within {limit}.{cause}", fault);
         }
         catch (Exception fault) when (fault is DynamoException or FormatException)
         {

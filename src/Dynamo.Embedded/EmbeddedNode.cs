@@ -66,7 +66,10 @@ internal sealed class EmbeddedNode : IDisposable
         if (StoreInfo.Of(store).Id is null)
             store.Enqueue([StoreInfo.Assign(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)), 0)], static _ => { });
         var entropy = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
-        _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, options.Settings, entropy, _backup);
+        _node = new DynamoNode(self, founding, ContextCodec.For(founding), store, options.Settings, entropy, _backup)
+        {
+            MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
+        };
         Telemetry = new NodeTelemetry(
             self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
         Summaries = new SummaryCollector(self, Telemetry.Summarize, (to, message) => network.Send(self, to, message));

@@ -42,8 +42,12 @@ public static class DynamoAkkaExtensions
     /// <summary>Returns the client that <c>WithDynamoClient</c> added to the actor system.</summary>
     /// <exception cref="InvalidOperationException">The actor system has no client.</exception>
     public static DynamoClient GetDynamoClient(this ActorSystem system) =>
-        system.WithExtension<ClientExtension, ClientExtensionProvider>().Client
+        system.FindDynamoClient()
         ?? throw new InvalidOperationException($"{system.Name} has no Dynamo client. Call WithDynamoClient(…) to add one.");
+
+    /// <summary>Returns the client that <c>WithDynamoClient</c> added to the actor system, or null.</summary>
+    internal static DynamoClient? FindDynamoClient(this ActorSystem system) =>
+        system.WithExtension<ClientExtension, ClientExtensionProvider>().Client;
 
     private sealed class ClientSetup(DynamoClientOptions options) : Setup
     {

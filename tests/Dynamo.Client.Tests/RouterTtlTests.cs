@@ -65,6 +65,17 @@ public sealed class RouterTtlTests
         Assert.Equal(isRequested, sent.Options.IncludeExpiry);
     }
 
+    [Theory]
+    [InlineData(6, false)]
+    [InlineData(7, true)]
+    public void The_age_is_requested_only_if_every_member_supports_it(int level, bool isRequested)
+    {
+        ReportLevel(level);
+        _router.Request(new GetRequest(RouterDriver.Cart, new GetOptions { IncludeAge = true }), "get", Now, _effects);
+        var sent = Assert.IsType<GetRequest>(Assert.Single(_effects.OfType<RouterEffect.Send>()).Request);
+        Assert.Equal(isRequested, sent.Options.IncludeAge);
+    }
+
     private void ReportLevel(int level)
     {
         ImmutableArray<RingSnapshot.Node> nodes = [.. _founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];

@@ -210,7 +210,11 @@ public sealed partial class VirtualCluster
         var node = _nodes[self];
         var settings = FormatLevels.TryGetValue(self, out var level) ? _settings with { FormatLevel = level } : _settings;
         settings = settings with { UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self) };
-        node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup) { Scheduler = mail => Mail(self, mail) };
+        node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup)
+        {
+            Scheduler = mail => Mail(self, mail),
+            MonotonicTime = MonotonicCounterOf(self),
+        };
         Step(self, (machine, effects) => machine.Start(Now, effects));
     }
 

@@ -29,6 +29,7 @@ internal sealed class NodeWiring : IMailboxes
         {
             View = () => State.View,
             BackgroundShare = () => State.BackgroundShare,
+            MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
         };
         Watches = new WatchHost(this);
     }

@@ -6,31 +6,41 @@ namespace Dynamo.Client;
 /// await using var held = await dynamo.CreateLock(bucket, "report").AcquireAsync();
 /// await WriteReport(held.FencingToken, held.Lost);
 /// </code>
-/// The holder rewrites the lock's key periodically. A contender takes the lock over once it has seen the same write for
-/// the holder's whole <see cref="LockOptions.Duration"/>. Each side measures only elapsed time on its own clock, so the
-/// clients' clocks need not be synchronized, but must run at about the same rate.
+/// The holder rewrites the lock's key periodically. A contender takes the lock over once the key has been unchanged for
+/// the holder's whole <see cref="LockOptions.Duration"/>. Clients and nodes measure only elapsed time, so their clocks
+/// need not be synchronized, but must run at about the same rate.
 /// </remarks>
-public sealed class DistributedLock
+public class DistributedLock
 {
+    private const int MaxWritesPerAttempt = 3;
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(250);
     private readonly ILockStore _store;
     private readonly LockOptions _options;
+    private readonly LockReleaser _releaser;
     private readonly Lock _gate = new();
 
     // The other holder's latest write, and the timestamp at which this instance first saw it.
     private (LockRecord? Record, long Since) _observed;
 
-    // The last acquisition that may have been stored although no handle was returned for it.
-    private Guid _unconfirmed;
+    /// <summary>Creates a test double, which must override <see cref="TryAcquireAsync"/>.</summary>
+    protected DistributedLock()
+        : this(null!, new LockOptions())
+    {
+    }
 
-    internal DistributedLock(ILockStore store, LockOptions options) => (_store, _options) = (store, options);
+    internal DistributedLock(ILockStore store, LockOptions options)
+    {
+        _store = store;
+        _options = options;
+        _releaser = new LockReleaser(store, options);
+    }
 
     /// <summary>Acquires the lock, waiting for as long as it is held or the cluster is unavailable.</summary>
     /// <param name="cancellationToken">Ends the wait. It has no effect on a lock that has been acquired.</param>
     /// <returns>The handle, which renews the lock until it is disposed.</returns>
     /// <exception cref="DynamoException">The bucket does not exist or is not consistent.</exception>
     /// <exception cref="FormatException">The key holds a value that is not a lock.</exception>
-    public async Task<LockHandle> AcquireAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<LockHandle> AcquireAsync(CancellationToken cancellationToken = default)
     {
         var interval = _options.EffectiveRenewalInterval;
         if (interval > MaxPollInterval) interval = MaxPollInterval;
@@ -40,62 +50,87 @@ public sealed class DistributedLock
             {
                 if (await TryAcquireAsync(cancellationToken).ConfigureAwait(false) is { } handle) return handle;
             }
-            catch (DynamoException fault)
-                when (fault.IsTransient && !ReferenceEquals(fault.Outcome, RequestRouter.Stopped))
+            catch (DynamoException fault) when (IsRetryable(fault))
             {
                 // The next attempt recognizes a write of this one that took effect.
             }
 
-            var jitter = (1 + Random.Shared.NextDouble()) / 2;
-            await Task.Delay(interval * jitter, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_options.Jittered(interval), _options.TimeProvider, cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 
     /// <summary>Attempts to acquire the lock without waiting for its holder.</summary>
     /// <remarks>
-    /// To take over an abandoned lock, call this method again on the same instance after the lock's duration. A new
-    /// instance succeeds at once only after the key has expired, five minutes later than that.
+    /// It takes over a lock that has not been renewed for its duration. If the attempt fails or is cancelled, whatever
+    /// it has written is deleted in the background.
     /// </remarks>
     /// <param name="cancellationToken">Cancels the attempt. It has no effect on a lock that has been acquired.</param>
     /// <returns>The handle, which renews the lock until it is disposed, or null if it was not acquired.</returns>
     /// <exception cref="DynamoException">A request failed, or the bucket is not consistent.</exception>
     /// <exception cref="FormatException">The key holds a value that is not a lock.</exception>
-    public async Task<LockHandle?> TryAcquireAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<LockHandle?> TryAcquireAsync(CancellationToken cancellationToken = default)
     {
-        var current = await _store.Read(cancellationToken).ConfigureAwait(false);
-        if (current.Value is { } holder && !IsAbandoned(holder)) return null;
+        if (_store is null) throw new NotSupportedException($"A test double must override {nameof(TryAcquireAsync)}.");
 
+        // A failed write does not mean that the lock is held: the key may have changed because it was released.
+        for (var writes = 0; writes < MaxWritesPerAttempt; writes++)
+        {
+            var current = await _store.Read(cancellationToken).ConfigureAwait(false);
+            if (current.Record is { } holder && !IsAbandoned(holder, current.Age)) return null;
+            if (await TryWrite(current.Version, cancellationToken).ConfigureAwait(false) is { } handle) return handle;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns whether a failed request may succeed if the same client repeats it.</summary>
+    internal static bool IsRetryable(Exception fault) =>
+        fault is DynamoException { IsTransient: true, Outcome: var outcome }
+        && !ReferenceEquals(outcome, RequestRouter.Stopped);
+
+    // The condition is the version that was judged to be free, so a renewal since then makes the write fail.
+    private async Task<LockHandle?> TryWrite(string version, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
         var record = new LockRecord(Guid.NewGuid(), 0, _options.Duration, _options.Owner);
         var sentAt = _options.TimeProvider.GetTimestamp();
+        var write = _store.CompareAndSet(version, record);
         try
         {
-            var written = await _store.CompareAndSet(current.Version, record, cancellationToken).ConfigureAwait(false);
+            var written = await write.WaitAsync(cancellationToken).ConfigureAwait(false);
             if (!written.IsApplied) return null;
             // After a pause of this process, the lock might be lost before its first renewal.
             if (_options.TimeProvider.GetElapsedTime(sentAt) <= _options.RequestTimeout)
-                return new LockHandle(_store, _options, record, written, sentAt);
-            MarkUnconfirmed(record);
-            return null;
+                return new LockHandle(_store, _options, _releaser, record, written, sentAt);
         }
-        catch (Exception fault) when (fault is DynamoException { MayTakeEffect: true } or OperationCanceledException)
+        catch (DynamoException)
         {
-            MarkUnconfirmed(record);
+            _ = _releaser.Undo(record.Id, write);
             throw;
         }
+        catch (OperationCanceledException)
+        {
+            // The caller may be about to dispose the client, which would leave the record behind.
+            await _releaser.Undo(record.Id, write)
+                .WaitAsync(_options.UndoWait, _options.TimeProvider, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        _ = _releaser.Undo(record.Id, write);
+        return null;
     }
 
-    private void MarkUnconfirmed(LockRecord record)
+    // The holder counts from before it sent its write. The nodes count from after they received that write, and this
+    // instance from after it read it. So the holder always gives up first, whatever the latencies are.
+    private bool IsAbandoned(LockRecord holder, TimeSpan age)
     {
-        lock (_gate) _unconfirmed = record.Id;
-    }
+        if (age >= holder.Duration || _releaser.IsReleasing(holder.Id)) return true;
 
-    // The holder counts from before it sent its write, and this instance from after it read that write. So the holder
-    // always gives up first, whatever the latencies are.
-    private bool IsAbandoned(LockRecord holder)
-    {
+        // Nodes below protocol level 7 report no age, and nodes that have restarted report too little.
         lock (_gate)
         {
-            if (holder.Id == _unconfirmed) return true;
             if (holder != _observed.Record) _observed = (holder, _options.TimeProvider.GetTimestamp());
             return _options.TimeProvider.GetElapsedTime(_observed.Since) >= holder.Duration;
         }

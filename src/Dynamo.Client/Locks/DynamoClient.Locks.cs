@@ -1,3 +1,4 @@
+using Akka.Event;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -16,28 +17,25 @@ public sealed partial class DynamoClient
 
     private sealed class LockStore(DynamoClient client, Key key, TimeSpan timeout) : ILockStore
     {
-        // The TTL only removes abandoned locks. The margin is far above the clock skew that a cluster tolerates, so
-        // that no node expires a lock whose holder still relies on it.
-        private static readonly TimeSpan TtlMargin = TimeSpan.FromMinutes(5);
-
-        public async Task<DynamoEntry<LockRecord>> Read(CancellationToken cancellationToken)
+        public async Task<LockState> Read(CancellationToken cancellationToken)
         {
-            var options = new GetOptions { R = QuorumSize.Quorum };
+            var options = new GetOptions { R = QuorumSize.Quorum, IncludeAge = true };
             var read = await client.ReadSiblings(key, options, new Call(timeout), cancellationToken)
                 .ConfigureAwait(false);
             if (!read.IsConsistent)
                 throw new DynamoException(key, new BadRequest(
                     "A lock needs a consistent bucket. Use a bucket type that was created with consistent=true, and "
                     + "a client without UseClusterClient."));
-            var record = read.Value is { } value ? JsonFormat.Web.Read<LockRecord>(key, value) : null;
-            if (read.Value is not null && (record is null || record.Id == Guid.Empty))
-                throw new FormatException($"{key} holds a value that is not a lock. Keep locks in their own bucket.");
-            return new DynamoEntry<LockRecord>(key.NameText, record) { Version = ContextString.Write(read.Context) };
+            var record = read.Value is { } value ? LockRecord.Parse(key, value) : null;
+            var age = (read.Outcome as Found)?.Age ?? TimeSpan.Zero;
+            return new LockState(record, ContextString.Write(read.Context), age);
         }
 
-        public Task<ConditionalResult> CompareAndSet(
-            string version, LockRecord? record, CancellationToken cancellationToken) => client.CompareAndSet(
-            key, record is null ? null : JsonFormat.Web.Write(record), version,
-            new WriteOptions { Timeout = timeout, Ttl = record?.Duration + TtlMargin }, cancellationToken);
+        public Task<ConditionalResult> CompareAndSet(string version, LockRecord? record) => client.CompareAndSet(
+            key, record?.ToValue(), version, new WriteOptions { Timeout = timeout, Ttl = record?.Ttl },
+            CancellationToken.None);
+
+        public void ReportUnreleased(Exception fault) => client._log.Warning(
+            "The lock {0} could not be released, so others may have to wait for its duration. {1}", key, fault.Message);
     }
 }

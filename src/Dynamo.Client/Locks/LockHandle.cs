@@ -1,10 +1,11 @@
 namespace Dynamo.Client;
 
 /// <summary>One acquisition of a <see cref="DistributedLock"/>, renewed until it is released or lost.</summary>
-public sealed class LockHandle : IAsyncDisposable
+public class LockHandle : IAsyncDisposable
 {
     private readonly ILockStore _store;
     private readonly LockOptions _options;
+    private readonly LockReleaser _releaser;
     private readonly CancellationTokenSource _lost = new();
     private readonly Lock _gate = new();
     private readonly ITimer _renewalTimer, _expiryTimer;
@@ -13,16 +14,33 @@ public sealed class LockHandle : IAsyncDisposable
     // The timestamp at which the last acknowledged write was sent.
     private long _confirmedAt;
 
-    // The renewal or release in flight. Only that task uses _record and _version.
-    private Task _operation = Task.CompletedTask;
+    private Task _renewal = Task.CompletedTask, _release = Task.CompletedTask;
+
+    // Only the renewal in flight changes these.
     private LockRecord _record;
-    private string _version;
+    private volatile string _version;
+
+    /// <summary>Creates a test double. Unless its members are overridden, it behaves as a released lock.</summary>
+    protected LockHandle()
+    {
+        // A released handle uses none of these.
+        _state = State.Released;
+        (_store, _options, _releaser, _record, _version) = (null!, null!, null!, null!, null!);
+        _renewalTimer = _expiryTimer = null!;
+    }
 
     internal LockHandle(
-        ILockStore store, LockOptions options, LockRecord record, ConditionalResult written, long sentAt)
+        ILockStore store, LockOptions options, LockReleaser releaser, LockRecord record, ConditionalResult written,
+        long sentAt)
     {
-        (_store, _options, _record, _version, _confirmedAt) = (store, options, record, written.Version!, sentAt);
-        (FencingToken, Lost) = (written.Revision, _lost.Token);
+        _store = store;
+        _options = options;
+        _releaser = releaser;
+        _record = record;
+        _version = written.Version!;
+        _confirmedAt = sentAt;
+        FencingToken = written.Revision;
+        Lost = _lost.Token;
         var interval = options.EffectiveRenewalInterval;
         // The callbacks take the gate too, so they cannot run before both timers are assigned.
         lock (_gate)
@@ -45,17 +63,17 @@ public sealed class LockHandle : IAsyncDisposable
     /// Send it with each request to the protected resource, which should reject numbers below the highest that it has
     /// seen. Only this protects the resource from a holder that was paused for longer than the lock's duration.
     /// </remarks>
-    public long FencingToken { get; }
+    public virtual long FencingToken { get; }
 
     /// <summary>A token that is cancelled when the lock may be lost, and when it is released.</summary>
     /// <remarks>
     /// If renewals fail, it is cancelled a quarter of <see cref="LockOptions.Duration"/> before another client can
     /// acquire the lock. A lock that was lost is never regained through this handle.
     /// </remarks>
-    public CancellationToken Lost { get; }
+    public virtual CancellationToken Lost { get; }
 
     /// <summary>Whether the lock is held. It reads the clock, so it is correct even if a timer is late.</summary>
-    public bool IsHeld
+    public virtual bool IsHeld
     {
         get
         {
@@ -67,9 +85,12 @@ public sealed class LockHandle : IAsyncDisposable
         _options.Validity - _options.TimeProvider.GetElapsedTime(_confirmedAt) is { Ticks: > 0 } left ? left : default;
 
     /// <summary>Stops the renewals and frees the lock. Calling it again has no further effect.</summary>
-    /// <remarks>A lock that was lost is left to expire, because work that it protected may still be stopping.</remarks>
-    /// <exception cref="DynamoException">The lock could not be freed, so others must wait for its duration.</exception>
-    public Task ReleaseAsync()
+    /// <remarks>
+    /// Transient failures are retried. If they last for more than ten seconds, the task fails and the retries continue
+    /// in the background. A lock that was lost is left to expire, because work that it protected may still be stopping.
+    /// </remarks>
+    /// <exception cref="DynamoException">The lock was not freed, so others may wait for its duration.</exception>
+    public virtual Task ReleaseAsync()
     {
         lock (_gate)
         {
@@ -77,22 +98,35 @@ public sealed class LockHandle : IAsyncDisposable
             if (_state == State.Held)
             {
                 End(State.Released);
-                _operation = Delete(after: _operation);
+                // A renewal in flight cannot bring the record back, because its condition fails after the delete.
+                _release = _releaser.Release(_record.Id, _version);
             }
 
-            return _state == State.Released ? _operation : Task.CompletedTask;
+            return _release;
         }
     }
 
-    /// <summary>Releases the lock. If that fails, the lock is left to expire.</summary>
-    public async ValueTask DisposeAsync() =>
+    /// <summary>Calls <see cref="ReleaseAsync"/>. A failure is logged as a warning instead of being thrown.</summary>
+    public async ValueTask DisposeAsync()
+    {
         await ReleaseAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        GC.SuppressFinalize(this);
+    }
+
+    /// <summary>Stops the renewals without freeing the lock, as if this process had crashed.</summary>
+    internal void Abandon()
+    {
+        lock (_gate)
+        {
+            if (_state == State.Held) End(State.Lost);
+        }
+    }
 
     private void OnRenewalDue()
     {
         lock (_gate)
         {
-            if (_state == State.Held && Remaining > TimeSpan.Zero && _operation.IsCompleted) _operation = Renew();
+            if (_state == State.Held && Remaining > TimeSpan.Zero && _renewal.IsCompleted) _renewal = Renew();
         }
     }
 
@@ -121,7 +155,7 @@ public sealed class LockHandle : IAsyncDisposable
         _record = _record with { Renewal = _record.Renewal + 1 };
         try
         {
-            var isRenewed = await WriteIfOwned(_record).ConfigureAwait(false);
+            var isRenewed = await WriteIfOwned().ConfigureAwait(false);
             lock (_gate)
             {
                 if (_state != State.Held) return;
@@ -136,18 +170,12 @@ public sealed class LockHandle : IAsyncDisposable
         }
     }
 
-    private async Task Delete(Task after)
-    {
-        await after.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await WriteIfOwned(null).ConfigureAwait(false);
-    }
-
     // Returns false if the key no longer holds this acquisition.
-    private async Task<bool> WriteIfOwned(LockRecord? record)
+    private async Task<bool> WriteIfOwned()
     {
         while (true)
         {
-            var written = await _store.CompareAndSet(_version, record, CancellationToken.None).ConfigureAwait(false);
+            var written = await _store.CompareAndSet(_version, _record).ConfigureAwait(false);
             if (written.IsApplied)
             {
                 _version = written.Version;
@@ -156,7 +184,7 @@ public sealed class LockHandle : IAsyncDisposable
 
             // An earlier renewal with an unknown outcome may have changed the version.
             var current = await _store.Read(CancellationToken.None).ConfigureAwait(false);
-            if (current.Value?.Id != _record.Id) return false;
+            if (current.Record?.Id != _record.Id) return false;
             _version = current.Version;
         }
     }

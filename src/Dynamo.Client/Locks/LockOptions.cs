@@ -30,6 +30,15 @@ public sealed record LockOptions
     /// <summary>The timeout of a request, which leaves time for another renewal if one gets no response.</summary>
     internal TimeSpan RequestTimeout => Duration / 4;
 
+    /// <summary>The time that a cancelled acquisition waits for its write to be undone before it throws.</summary>
+    internal TimeSpan UndoWait { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The source of jitter.</summary>
+    internal Random Random { get; init; } = Random.Shared;
+
+    /// <summary>Returns a random time between half of a delay and all of it.</summary>
+    internal TimeSpan Jittered(TimeSpan delay) => delay * ((1 + Random.NextDouble()) / 2);
+
     internal static void Validate(LockOptions options)
     {
         if (options.Owner is null || options.TimeProvider is null)

@@ -202,9 +202,13 @@ internal sealed partial class RequestRouter
         }
     }
 
-    // An older node would drop the whole batch, so the get is sent without the request for expiry times.
-    private GetOptions Supported(GetOptions options) =>
-        options.IncludeExpiry && _protocolLevel < Expiry.ReadLevel ? options with { IncludeExpiry = false } : options;
+    // An older node would drop the whole batch, so the get is sent without the request for expiry times or the age.
+    private GetOptions Supported(GetOptions options)
+    {
+        if (options.IncludeAge && _protocolLevel < VersionAgeQuery.Level) options = options with { IncludeAge = false };
+        var mayIncludeExpiry = _protocolLevel >= Expiry.ReadLevel;
+        return options.IncludeExpiry && !mayIncludeExpiry ? options with { IncludeExpiry = false } : options;
+    }
 
     private PutOptions WithTimeout(PutOptions options, bool hasDefaultTimeout, TimeSpan left) =>
         hasDefaultTimeout && ReferenceEquals(options, PutOptions.None)

@@ -32,6 +32,9 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <inheritdoc cref="ConsensusNode.BackgroundShare"/>
     public Func<double> BackgroundShare { init => _node.BackgroundShare = value; }
 
+    /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
+    public Func<TimeSpan> MonotonicTime { init => _node.MonotonicTime = value; }
+
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
 
@@ -62,6 +65,10 @@ internal sealed class ConsensusMachine : INodeMachine
                 break;
             case PaxosPrepare prepare when GroupForVote(from, prepare.Id, prepare.Key) is { } group:
                 group.Acceptor.OnPrepare(from, prepare);
+                break;
+            case VersionAgeGet get:
+                var age = _node.Ages.AgeOf(_groups.Find(get.Key), get.Key, get.Version);
+                _node.Send(from, new VersionAgeReply(get.Id, age));
                 break;
             case IGroupMessage addressed:
                 _groups.Find(addressed.Group)?.OnMessage(from, message);
@@ -117,6 +124,7 @@ internal sealed class ConsensusMachine : INodeMachine
             View = old.View,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,
+            MonotonicTime = old.MonotonicTime,
             Now = old.Now,
             Effects = old.Effects,
         };

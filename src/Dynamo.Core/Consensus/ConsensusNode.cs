@@ -19,6 +19,7 @@ internal sealed class ConsensusNode
         Session = session;
         _random = new Prng(entropy);
         _lastWriteId = _random.Next() >> 8;
+        Ages = new VersionAges(() => MonotonicTime());
         Scheduler = new ConsensusScheduler(_random.Next());
         RowRequests = new ConcurrencyLimit(this, MaxRowRequests);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
@@ -40,6 +41,11 @@ internal sealed class ConsensusNode
 
     /// <summary>The source of the node's <see cref="BackgroundPace.Share"/>.</summary>
     public Func<double> BackgroundShare { get; set; } = static () => 1;
+
+    /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
+    public Func<TimeSpan> MonotonicTime { get; set; } = static () => TimeSpan.Zero;
+
+    public VersionAges Ages { get; }
 
     public ChangeReporter Changes { get; }
 

@@ -24,6 +24,7 @@ internal sealed class InFlightConsistent : InFlightRequest
     private bool _mayReachMajority;
     private NodeId _untrustedClock;
     private Outcome? _outcome;
+    private VersionAgeQuery? _ageQuery;
 
     public InFlightConsistent(CoordinatingNode node, RequestOrigin origin, GetRequest get)
         : base(node, origin, "get", get.Options.Timeout) => (_key, _get) = (get.Key, get);
@@ -51,7 +52,7 @@ internal sealed class InFlightConsistent : InFlightRequest
     public override RequestTally Tally =>
         new(_owners, _write is null ? Majority : 0, _write is null ? 0 : Majority, _calls, 0);
 
-    protected override Instant NextDeadline => Instant.Min(_retryAt, RequestDeadline);
+    protected override Instant NextDeadline => _ageQuery?.Deadline ?? Instant.Min(_retryAt, RequestDeadline);
 
     private int Majority => (_owners / 2) + 1;
 
@@ -69,6 +70,7 @@ internal sealed class InFlightConsistent : InFlightRequest
 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
+        _ageQuery?.OnMessage(from, message);
         if (message is not ConsistentReply reply || _outcome is not null) return;
 
         // A read can use the late result of an earlier call.
@@ -120,7 +122,12 @@ internal sealed class InFlightConsistent : InFlightRequest
         if (view.Everybody.Contains(_voter)) _outcome = Failure(mayTakeEffect: true);
     }
 
-    public override Outcome? Advance(Instant now, Effects effects) => _outcome;
+    public override Outcome? Advance(Instant now, Effects effects)
+    {
+        if (_outcome is not Found found || _get is not { Options.IncludeAge: true }) return _outcome;
+        _ageQuery ??= new VersionAgeQuery(Node, Origin.Id, _key, found, now, RequestDeadline, effects);
+        return _ageQuery.Advance(now);
+    }
 
     public override Outcome Abandon() => _state == State.Writing ? Failure(mayTakeEffect: true) : base.Abandon();
 

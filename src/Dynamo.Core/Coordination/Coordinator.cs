@@ -454,6 +454,7 @@ public sealed class Coordinator : INodeMachine
         CoordinateWriteReply reply => reply.Id,
         ReplicaPutReply reply => reply.Id,
         ConsistentReply reply => reply.Id,
+        VersionAgeReply reply => reply.Id,
         ForwardAccepted accepted => accepted.Id,
         IncrementTicket ticket => ticket.Id,
         VersionReply reply => reply.Id,
@@ -474,6 +475,7 @@ public sealed class Coordinator : INodeMachine
         VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : TraceLabelOf(reply.Refusal, CopyState.Durable),
         ListPageReply or IndexPageReply => "page",
         ConsistentReply reply => reply.Status == CallStatus.Done ? "chosen" : "rejected",
+        VersionAgeReply => "age",
         OutlineGetReply => "outlines",
         _ => "accepted",
     };

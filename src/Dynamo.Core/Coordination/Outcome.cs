@@ -49,6 +49,9 @@ public sealed record Found(ImmutableArray<Sibling> Siblings, ReadOnlyMemory<byte
     /// <summary>The bucket's traits if <see cref="GetOptions.IncludeExpiry"/> is set, otherwise null.</summary>
     internal BucketTraits? Traits { get; init; }
 
+    /// <summary>A lower bound on the time since the write; see <see cref="GetOptions.IncludeAge"/>.</summary>
+    internal TimeSpan Age { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence => Siblings.Length == 1 ? "One value." : $"{Siblings.Length} siblings.";

@@ -138,6 +138,10 @@ public sealed record GetOptions
     /// <summary>Whether a remote client wants expiry times and bucket traits, which older ones cannot read.</summary>
     /// <remarks>It requires protocol level <see cref="Expiry.ReadLevel"/>.</remarks>
     internal bool IncludeExpiry { get; init; }
+
+    /// <summary>Whether to determine the <see cref="Found.Age"/> of a consistent value that has a TTL.</summary>
+    /// <remarks>It requires protocol level <see cref="VersionAgeQuery.Level"/>.</remarks>
+    internal bool IncludeAge { get; init; }
 }
 
 /// <summary>The options of a write. Quorum options that are not set use the bucket's properties.</summary>

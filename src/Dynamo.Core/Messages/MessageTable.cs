@@ -38,6 +38,8 @@ internal static class MessageTable
         PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
         PaxosRead => new(Tag.PaxosRead, 6, To.Consensus, Request),
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
+        VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
+        VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),
         TombstoneCheck => new(Tag.TombstoneCheck, 6, To.Consensus),
         TombstoneCheckReply => new(Tag.TombstoneCheckReply, 6, To.Consensus),
         TombstoneRemove => new(Tag.TombstoneRemove, 6, To.Consensus),

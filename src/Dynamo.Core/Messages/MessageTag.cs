@@ -78,6 +78,8 @@ internal enum MessageTag : byte
     ChangesGetReply = 131,
     SummaryGet = 150,
     SummaryGetReply = 151,
+    VersionAgeGet = 195,
+    VersionAgeReply = 196,
     NodeStopping = 210,
     NodeStoppingReply = 211,
 }
@@ -115,6 +117,6 @@ internal enum OutcomeTag : byte
     Matches = 13,
     ConditionFailed = 20,
 
-    // 21 is WireCodec.TraitsPrefix.
+    // 21 is WireCodec.TraitsPrefix, and 42 is WireCodec.AgePrefix.
     WatchPage = 30,
 }

@@ -18,7 +18,8 @@ public static partial class WireCodec
     }
 
     private static bool IsConsensus(MessageTag tag) =>
-        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply;
+        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply
+            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
     {
@@ -63,6 +64,15 @@ public static partial class WireCodec
                 Write(to, m.Promised);
                 Write(to, m.Accepted);
                 RecordCodec.Write(to, m.Record);
+                break;
+            case VersionAgeGet m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Key);
+                to.Signed(m.Version);
+                break;
+            case VersionAgeReply m:
+                Id(to, m.Id);
+                to.Signed(m.Age.Ticks);
                 break;
             case TombstoneCheck m:
                 Id(to, m.Id);
@@ -154,6 +164,8 @@ public static partial class WireCodec
         MessageTag.PaxosReply => new PaxosReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),
             RecordCodec.ReadRecord(ref from)),
+        MessageTag.VersionAgeGet => new VersionAgeGet(Id(ref from), KeyWithPosition(ref from), from.Signed()),
+        MessageTag.VersionAgeReply => new VersionAgeReply(Id(ref from), Span(ref from)),
         MessageTag.TombstoneCheck =>
             new TombstoneCheck(Id(ref from), Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
         MessageTag.TombstoneCheckReply => new TombstoneCheckReply(

@@ -125,7 +125,9 @@ public static partial class WireCodec
     private static void Options(WireWriter to, GetOptions options)
     {
         // 0 = no options, 1 = options follow, 2 = they follow and include the expiry (from protocol level 6).
-        to.Byte((byte)(options.IncludeExpiry ? 2 : options != Core.GetOptions.None ? 1 : 0));
+        // 3 and 4 are like 1 and 2, and include the age (from protocol level 7).
+        var kind = options.IncludeExpiry ? 2 : options != Core.GetOptions.None ? 1 : 0;
+        to.Byte((byte)(options.IncludeAge ? kind + 2 : kind));
         if (options == Core.GetOptions.None) return;
         Size(to, options.R);
         Size(to, options.PR);
@@ -137,7 +139,7 @@ public static partial class WireCodec
     private static GetOptions GetOptions(ref WireReader from)
     {
         var kind = from.Byte();
-        if (kind > 2) from.Fail("A get has unknown options.");
+        if (kind > 4) from.Fail("A get has unknown options.");
         return kind == 0 ? Core.GetOptions.None : new GetOptions
         {
             R = Size(ref from),
@@ -145,7 +147,8 @@ public static partial class WireCodec
             NotFoundOk = OptionalBool(ref from),
             BasicQuorum = OptionalBool(ref from),
             Timeout = OptionalSpan(ref from),
-            IncludeExpiry = kind == 2,
+            IncludeExpiry = kind is 2 or 4,
+            IncludeAge = kind > 2,
         };
     }
 
@@ -182,6 +185,7 @@ public static partial class WireCodec
     /// <summary>Appends an outcome, truncating its reason to 1,000 characters.</summary>
     public static void WriteOutcome(WireWriter to, Outcome outcome)
     {
+        if (outcome is Found { Age: { Ticks: > 0 } age }) WriteAge(to, age);
         if (BucketTraits.Of(outcome) is { } traits) WriteTraits(to, traits);
         switch (outcome)
         {
@@ -266,6 +270,7 @@ public static partial class WireCodec
         {
             OutcomeTag.OwnerRead => new OwnerRead(Quorum(ref from), from.Fixed64(), from.Bool() ? ReadGetOutcome(ref from) : null),
             (OutcomeTag)TraitsPrefix => ReadWithTraits(ref from),
+            (OutcomeTag)AgePrefix => ReadWithAge(ref from),
             OutcomeTag.Found => ReadFound(ref from),
             OutcomeTag.NotFound => ReadNotFound(ref from),
             OutcomeTag.Stored => ReadStored(ref from),

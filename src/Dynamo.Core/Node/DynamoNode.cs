@@ -48,6 +48,7 @@ public sealed partial class DynamoNode
         _machines = new NodeMachines(self, founding, store, settings, new Prng(entropy).Next)
         {
             View = () => _viewManager!.View, BackgroundShare = () => BackgroundShare,
+            MonotonicTime = () => MonotonicTime(),
         };
         _router = new MailboxRouter(this);
         _gate = Add(_fenceGate = _machines.CreateFenceGate());
@@ -114,6 +115,9 @@ public sealed partial class DynamoNode
     /// <summary>The scheduler, which returns the index of the next input to process, or -1 to defer them all.</summary>
     /// <remarks>It must preserve the order within each mailbox. The default picks the oldest input.</remarks>
     internal Func<IReadOnlyList<MailboxInput>, int> Scheduler { private get; init; } = static _ => 0;
+
+    /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
+    internal Func<TimeSpan> MonotonicTime { private get; init; } = static () => TimeSpan.Zero;
 
     /// <summary>Publishes the first cluster view and resumes any work left from before a restart.</summary>
     public void Start(Instant now, Effects effects)

@@ -20,6 +20,10 @@ internal sealed class NodeMachines(
     /// <summary>The source of the fraction of its full rate at which background work may run.</summary>
     public required Func<double> BackgroundShare { private get; init; }
 
+    /// <summary>The raw monotonic counter, which unlike the node's time is never stepped or slewed.</summary>
+    /// <remarks>Only differences have a meaning. If it stands still, no version ever ages.</remarks>
+    public required Func<TimeSpan> MonotonicTime { private get; init; }
+
     /// <exception cref="StoreFailedException">The node's metadata cannot be read.</exception>
     public ClusterViewManager CreateViewManager()
     {
@@ -42,8 +46,12 @@ internal sealed class NodeMachines(
 
     public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
 
-    public ConsensusMachine CreateConsensus() =>
-        new(self, store, settings, entropy()) { LatestView = View, BackgroundShare = BackgroundShare };
+    public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy())
+    {
+        LatestView = View,
+        BackgroundShare = BackgroundShare,
+        MonotonicTime = MonotonicTime,
+    };
 
     public PageReader CreatePageReader() => new(self, store, settings);
 

@@ -29,6 +29,21 @@ public sealed class ClusterLockTests(ConsistentCluster shared) : IClassFixture<C
     }
 
     [Fact]
+    public async Task A_new_lock_takes_over_an_abandoned_one_at_its_first_attempt()
+    {
+        await using var client = shared.Cluster.Connect();
+        var record = new LockRecord(Guid.NewGuid(), 0, TimeSpan.FromMilliseconds(200), "crashed");
+        var key = Core.Key.Of(ConsistentCluster.Type, "locks", "abandoned");
+        var ttl = new Core.PutOptions { Ttl = TimeSpan.FromHours(1) };
+        Assert.True((await client.WriteIf(key, record.ToValue(), Core.WriteCondition.Absent, options: ttl)).IsSuccess);
+        await Eventually("a first attempt succeeds", async () =>
+        {
+            await using var held = await client.CreateLock(Bucket("locks"), "abandoned").TryAcquireAsync();
+            return held is not null;
+        });
+    }
+
+    [Fact]
     public async Task A_lock_rejects_an_ordinary_bucket_a_foreign_value_and_invalid_options()
     {
         await using var client = shared.Cluster.Connect();

@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Globalization;
+using System.Text;
 using Dynamo.Core;
 using Microsoft.Extensions.Time.Testing;
 
@@ -26,6 +28,8 @@ public sealed class DistributedLockTests
         None,
         Unreachable,
         ResponseLost,
+        ResponseLostThenUnreachable,
+        WriteDelayed,
     }
 
     [Fact]
@@ -93,21 +97,113 @@ public sealed class DistributedLockTests
     [Fact]
     public async Task An_acquisition_with_an_unknown_outcome_does_not_block_the_next_attempt()
     {
-        _connection.Fault = Fault.ResponseLost;
+        _connection.Fault = Fault.ResponseLostThenUnreachable;
         await Assert.ThrowsAsync<DynamoException>(() => _lock.TryAcquireAsync());
         _connection.Fault = Fault.None;
         Assert.Null(await _rival.TryAcquireAsync());
-        Assert.NotNull(await _lock.TryAcquireAsync());
+        var held = (await _lock.TryAcquireAsync())!;
+
+        // The first attempt is still being undone, which must not affect the second.
+        Assert.Null(await RivalWithin(Duration * 4));
+        Assert.True(held.IsHeld);
     }
 
     [Fact]
-    public async Task An_acquisition_that_is_acknowledged_too_late_returns_no_handle()
+    public async Task A_write_that_is_applied_after_its_acquisition_has_failed_is_deleted()
+    {
+        _connection.Fault = Fault.WriteDelayed;
+        await Assert.ThrowsAsync<DynamoException>(() => _lock.TryAcquireAsync());
+        _connection.Fault = Fault.None;
+        _time.Advance(Step * 4);
+        _connection.ApplyDelayedWrite();
+        Assert.NotNull(_key.Record);
+        await AdvanceUntilFree();
+    }
+
+    [Fact]
+    public async Task A_cancelled_acquisition_frees_the_lock_before_it_throws()
+    {
+        var response = _connection.Response = new TaskCompletionSource();
+        using var cancel = new CancellationTokenSource();
+        var attempt = _lock.AcquireAsync(cancel.Token);
+        await cancel.CancelAsync();
+        Assert.NotNull(_key.Record);
+        response.SetResult();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => attempt);
+        Assert.Null(_key.Record);
+    }
+
+    [Fact]
+    public async Task An_acquisition_that_is_acknowledged_too_late_is_written_again()
     {
         var response = _connection.Response = new TaskCompletionSource();
         var attempt = _lock.TryAcquireAsync();
+        var late = _key.Version;
         _time.Advance(Duration);
         response.SetResult();
-        Assert.Null(await attempt);
+        Assert.True(await attempt is { IsHeld: true } held && held.FencingToken > late);
+    }
+
+    [Fact]
+    public async Task A_release_is_retried_until_it_succeeds()
+    {
+        var held = (await _lock.TryAcquireAsync())!;
+        _connection.Fault = Fault.Unreachable;
+        var release = held.ReleaseAsync();
+        _time.Advance(Step);
+        _connection.Fault = Fault.None;
+        await AdvanceUntilFree();
+        await release;
+        Assert.Empty(_connection.Unreleased);
+    }
+
+    [Fact]
+    public async Task A_release_that_keeps_failing_is_reported_and_continues_in_the_background()
+    {
+        var held = (await _lock.TryAcquireAsync())!;
+        _connection.Fault = Fault.Unreachable;
+        var release = held.ReleaseAsync();
+        await AdvanceUntil("the release fails", () => release.IsCompleted);
+        await Assert.ThrowsAsync<DynamoException>(() => release);
+        await held.DisposeAsync();
+        await Eventually("the failure is logged", () => !_connection.Unreleased.IsEmpty);
+        _connection.Fault = Fault.None;
+        await AdvanceUntilFree();
+        Assert.Single(_connection.Unreleased);
+    }
+
+    [Fact]
+    public async Task A_repeated_release_does_not_delete_the_next_holders_record()
+    {
+        var held = (await _lock.TryAcquireAsync())!;
+        _connection.Fault = Fault.ResponseLostThenUnreachable;
+        var release = held.ReleaseAsync();
+        Assert.NotNull(await _rival.TryAcquireAsync());
+        _connection.Fault = Fault.None;
+        await AdvanceUntil("the release ends", () => release.IsCompleted);
+        await release;
+        Assert.NotNull(_key.Record);
+    }
+
+    [Fact]
+    public async Task The_first_attempt_takes_over_once_the_nodes_report_the_holders_duration_as_the_age()
+    {
+        await _lock.TryAcquireAsync();
+        _key.Age = Duration - TimeSpan.FromTicks(1);
+        Assert.Null(await _rival.TryAcquireAsync());
+        _key.Age = Duration;
+        Assert.NotNull(await _rival.TryAcquireAsync());
+    }
+
+    [Fact]
+    public void The_record_has_the_format_of_version_0_4()
+    {
+        const string json =
+            """{"id":"0f8fad5b-d9cb-469f-a165-70867728950e","renewal":3,"duration":"00:00:20","owner":"web:7"}""";
+        var record = new LockRecord(Guid.Parse("0f8fad5b-d9cb-469f-a165-70867728950e"), 3, Duration, "web:7");
+        var value = record.ToValue();
+        Assert.Equal((json, "application/json"), (Encoding.UTF8.GetString(value.Body.Span), value.ContentType));
+        Assert.Equal(record, LockRecord.Parse(Key.Of("locks", "k"), value));
     }
 
     [Fact]
@@ -144,13 +240,39 @@ public sealed class DistributedLockTests
         }
     }
 
+    private Task AdvanceUntilFree() => AdvanceUntil("the lock is free", () => _key.Record is null);
+
+    private Task AdvanceUntil(string description, Func<bool> condition) => Eventually(description, () =>
+    {
+        _time.Advance(Step);
+        return condition();
+    });
+
     private sealed class Register
     {
         public LockRecord? Record { get; set; }
 
         public long Version { get; set; }
 
+        public TimeSpan Age { get; set; }
+
         public string VersionText => Version.ToString(CultureInfo.InvariantCulture);
+
+        public ConditionalResult CompareAndSet(string version, LockRecord? record)
+        {
+            lock (this)
+            {
+                if (version != VersionText) return new ConditionalResult(null, 0);
+                Record = record;
+                Version++;
+                return new ConditionalResult(VersionText, Version);
+            }
+        }
+
+        public LockState Read()
+        {
+            lock (this) return new LockState(Record, VersionText, Age);
+        }
     }
 
     private sealed class Connection(Register key) : ILockStore
@@ -160,20 +282,31 @@ public sealed class DistributedLockTests
         /// <summary>Holds back the response to a write that has been applied.</summary>
         public TaskCompletionSource? Response { get; set; }
 
-        public Task<DynamoEntry<LockRecord>> Read(CancellationToken cancellationToken) => Fault == Fault.Unreachable
-            ? throw Timeout(mayTakeEffect: false)
-            : Task.FromResult(new DynamoEntry<LockRecord>("k", key.Record) { Version = key.VersionText });
+        public Action ApplyDelayedWrite { get; private set; } = static () => Assert.Fail("No write was delayed.");
 
-        public async Task<ConditionalResult> CompareAndSet(
-            string version, LockRecord? record, CancellationToken cancellationToken)
+        public ConcurrentQueue<Exception> Unreleased { get; } = new();
+
+        public Task<LockState> Read(CancellationToken cancellationToken) =>
+            Fault == Fault.Unreachable ? throw Timeout(mayTakeEffect: false) : Task.FromResult(key.Read());
+
+        public async Task<ConditionalResult> CompareAndSet(string version, LockRecord? record)
         {
             if (Fault == Fault.Unreachable) throw Timeout(mayTakeEffect: false);
-            if (version != key.VersionText) return new ConditionalResult(null, 0);
-            (key.Record, key.Version) = (record, key.Version + 1);
-            var result = new ConditionalResult(key.VersionText, key.Version);
+            if (Fault == Fault.WriteDelayed)
+            {
+                ApplyDelayedWrite = () => key.CompareAndSet(version, record);
+                throw Timeout(mayTakeEffect: true);
+            }
+
+            var result = key.CompareAndSet(version, record);
+            if (!result.IsApplied) return result;
             if (Response is { } response) await response.Task.ConfigureAwait(false);
-            return Fault == Fault.ResponseLost ? throw Timeout(mayTakeEffect: true) : result;
+            if (Fault is not (Fault.ResponseLost or Fault.ResponseLostThenUnreachable)) return result;
+            if (Fault == Fault.ResponseLostThenUnreachable) Fault = Fault.Unreachable;
+            throw Timeout(mayTakeEffect: true);
         }
+
+        public void ReportUnreleased(Exception fault) => Unreleased.Enqueue(fault);
 
         private static DynamoException Timeout(bool mayTakeEffect) =>
             new(Key.Of("locks", "k"), new TimedOut(QuorumKind.PW, 2, 0, mayTakeEffect));

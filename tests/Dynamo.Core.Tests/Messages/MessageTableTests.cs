@@ -58,7 +58,8 @@ public sealed class MessageTableTests
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply "
         + "PaxosAccept PaxosPrepare PaxosRead PaxosReply ReplicaDigest ReplicaDigestReply "
-        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAsk VersionReply",
+        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAgeGet VersionAgeReply "
+        + "VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 
     [Theory]

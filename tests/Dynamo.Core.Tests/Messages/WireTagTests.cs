@@ -58,6 +58,7 @@ public class WireTagTests
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151"
+            + " VersionAgeGet=195 VersionAgeReply=196"
             + " NodeStopping=210 NodeStoppingReply=211",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"

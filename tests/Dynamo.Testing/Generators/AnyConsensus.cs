@@ -16,6 +16,8 @@ internal static class AnyConsensus
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),
+        r => new VersionAgeGet(Any.Id(r), Any.Key(r), Ballot(r).Value),
+        r => new VersionAgeReply(Any.Id(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => new TombstoneCheck(Any.Id(r), Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),
         r => new TombstoneCheckReply(Any.Id(r), Any.Many(r, 4, static x => x.Below(256))),
         r => new TombstoneRemove(Group(r), Epoch(r), Any.Many(r, 4, Tombstone)),

@@ -11,9 +11,21 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 
     private PartitionId Partition => group.Id.Partition;
 
-    public StoreChange Put(Key key, ConsistentRow row) => new StoreChange.PutRecord(Partition, key, row.ToStored());
+    /// <summary>Returns the change that stores a row.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="row">The row.</param>
+    /// <param name="mayChangeVersion">False only if the stored row has the same version, which keeps its age.</param>
+    public StoreChange Put(Key key, ConsistentRow row, bool mayChangeVersion = true)
+    {
+        if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
+        return new StoreChange.PutRecord(Partition, key, row.ToStored());
+    }
 
-    public StoreChange Remove(Key key) => new StoreChange.RemoveRecord(Partition, key);
+    public StoreChange Remove(Key key)
+    {
+        node.Ages.OnRemoved(key);
+        return new StoreChange.RemoveRecord(Partition, key);
+    }
 
     /// <summary>Reads a row, or returns null if that fails. The group's role may then have changed.</summary>
     /// <param name="key">The key.</param>

@@ -143,7 +143,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         }
 
         if (isChange) node.ReportToWatchers(key);
-        node.Write([group.Rows.Put(key, row)], () =>
+        node.Write([group.Rows.Put(key, row, isChange)], () =>
         {
             node.Effects.Observe(Observation.ReplicaWritten.Instance);
             node.Send(from, reply);
