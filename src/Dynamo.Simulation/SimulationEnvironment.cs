@@ -109,6 +109,9 @@ public sealed record SimulationEnvironment
     /// <summary>The number of write-once keys and set elements that clients query; 0 in most runs.</summary>
     public int Staying { get; init; }
 
+    /// <summary>Whether the run begins with index queries while two owners wait for slowly delivered hints.</summary>
+    internal bool QueriesDuringHandoff { get; init; }
+
     /// <summary>
     /// The number of keys with secondary index fields; 0 except in <see cref="FaultProfile.Indexes"/>.
     /// </summary>
@@ -423,12 +426,19 @@ public sealed record SimulationEnvironment
         var random = new Prng(seed ^ 0x1DE7);
         var faultProfile = FaultProfile.BaseProfiles[(int)(seed % (ulong)FaultProfile.BaseProfiles.Length)];
         var current = Draw(seed, faultProfile, nodes ?? 5 + random.Below(3), operations ?? 40);
+        var indexed = 5 + random.Below(40);
+        var queriesDuringHandoff = random.Chance(0.5);
         return current with
         {
             Profile = profile with { Sentence = $"{profile.Sentence}: {faultProfile.Name}" },
             Keys = Math.Min(current.Keys, 5),
-            Indexed = 5 + random.Below(40),
-            Settings = current.Settings with { FormatLevel = FormatLevel.Newest },
+            Indexed = indexed,
+            QueriesDuringHandoff = queriesDuringHandoff,
+            Settings = current.Settings with
+            {
+                FormatLevel = FormatLevel.Newest,
+                HandoffPerSecond = queriesDuringHandoff ? 2 : current.Settings.HandoffPerSecond,
+            },
         };
     }
 

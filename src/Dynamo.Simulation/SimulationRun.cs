@@ -85,6 +85,7 @@ public sealed class SimulationRun
         _indexes.Prepare();
         _simulator.Run(3 * Second);
         if (_simulator.Environment.DataTypes > 0) CreateType();
+        if (_simulator.Environment.QueriesDuringHandoff) _indexes.QueryDuringHandoff();
         _watches.Start();
         _faults.Start();
         _workload.Start();

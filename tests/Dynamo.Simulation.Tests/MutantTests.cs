@@ -13,7 +13,6 @@ public class MutantTests
         ["accept-in-old-epoch"] = 24,
         ["conceal-emptiness"] = 38,
         ["conceal-failures"] = 79,
-        ["conceal-hints"] = 65,
         ["conceal-log-gaps"] = 20,
         ["confuse-ballots"] = 22,
         ["copy-from-one-source"] = 648,
@@ -76,6 +75,12 @@ public class MutantTests
 
         Assert.Fail($"{name} survived {MaxSeeds} seeds of {bug.Profile}.");
     }
+
+    [Fact]
+    public void Queries_often_depend_on_hints() => Assert.InRange(
+        Enumerable.Range(1, 20).Count(static seed =>
+            Runs.Of(FaultProfile.Indexes, (ulong)seed, mutant: "conceal-hints").ExitCode == SimulationReport.Wrong),
+        3, 20);
 
     [Fact]
     public void There_are_at_least_twelve_and_each_has_a_profile()

@@ -46,6 +46,28 @@ internal sealed class IndexWorkload
         if (_keys.Count > 0) _simulator.SetProperties(_simulator.Nodes[0], LastWriteWinsBucket, new BucketProperties { LastWriteWins = true });
     }
 
+    /// <summary>Writes every key while two of its owners may be down, and queries as soon as they are back.</summary>
+    /// <remarks>Only a hint then has the latest value. Random faults rarely leave all nodes reachable at that time.</remarks>
+    public void QueryDuringHandoff()
+    {
+        var ring = _simulator.Ring;
+        var stopped = ring.PreferenceList(ring.PartitionOf(_keys[0]), 2).Select(_simulator.NodeOf).ToList();
+        foreach (var node in stopped) _simulator.Stop(node);
+        var (running, left) = (_simulator.ResponsiveTargets.ToList(), _keys.Count);
+        foreach (var key in _keys) Write("handoff", running[_random.Below(running.Count)], key, isDelete: false, () => left--);
+        _simulator.Run(LivenessLimit, () => left == 0);
+
+        stopped.ForEach(_simulator.Start);
+        _simulator.Run(10 * Second, () => _simulator.AllMembersReachable);
+        foreach (var node in _simulator.Members.ToList())
+        {
+            left++;
+            Search("handoff", () => node, new Query(Bucket, Number, "0", "999999"), atTheEnd: false, () => left--);
+        }
+
+        _simulator.Run(LivenessLimit, () => left == 0);
+    }
+
     public void Start()
     {
         for (var i = 0; i < Clients && _keys.Count > 0; i++)
