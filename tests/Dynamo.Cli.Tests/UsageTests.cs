@@ -5,6 +5,14 @@ namespace Dynamo.Cli.Tests;
 /// <summary>Invalid command lines, help, and unreachable nodes.</summary>
 public sealed class UsageTests
 {
+    [Fact]
+    public async Task The_list_of_mutants_is_available_as_JSON()
+    {
+        var run = await ToolRun.Of(["simulate", "--mutants", "--json"]);
+        var first = System.Text.Json.Nodes.JsonNode.Parse(run.Text)!["mutants"]![0]!;
+        Assert.Equal((0, "drop-hint", "partition"), (run.Code, (string?)first["name"], (string?)first["profile"]));
+    }
+
     [Theory]
     [InlineData("frob")]
     [InlineData("get", "b")]

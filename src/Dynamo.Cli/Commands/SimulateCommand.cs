@@ -82,15 +82,18 @@ internal static class SimulateCommand
     public static Command Create(Session session)
     {
         var command = new DocumentedCommand("simulate", Summary, Details, contactsNodes: false) { Seed, Seeds, Nodes, Ops, LongValues, RoundTrip, Profile, Bug, Trace, Bugs };
-        command.SetAction(parse => parse.GetValue(Bugs) ? ListBugs(session.Terminal.Text) : Run(session.Terminal, parse));
+        command.SetAction(parse =>
+            parse.GetValue(Bugs) ? ListBugs(session.Terminal, session.WantsJson(parse)) : Run(session.Terminal, parse));
         return command;
     }
 
     private static CommandFailure UsageError(string message) => new(ExitCode.Usage, message);
 
-    private static int ListBugs(TextWriter to)
+    private static int ListBugs(Terminal terminal, bool asJson)
     {
-        foreach (var bug in PlantedBug.All) to.WriteLine($"{bug.Name,-24} {bug.Profile,-12} {bug.Sentence}");
+        var mutants = PlantedBug.All.Select(static bug => new { bug.Name, bug.Profile, Description = bug.Sentence });
+        if (asJson) terminal.Json(new { Mutants = mutants });
+        else foreach (var bug in mutants) terminal.Text.WriteLine($"{bug.Name,-24} {bug.Profile,-12} {bug.Description}");
         return ExitCode.Success;
     }
 
