@@ -21,3 +21,23 @@ jobs:
         with:
           global-json-file: global.json
       - run: bash .ci/run
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: windows-latest, build: .\build.cmd }
+          - { os: macos-latest, build: ./build.sh }
+    runs-on: ${{ matrix.os }}
+    # Remove this once the tests have passed on both systems.
+    continue-on-error: true
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: ${{ matrix.build }} test

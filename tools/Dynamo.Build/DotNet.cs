@@ -10,13 +10,14 @@ internal sealed record DotNetRun(int? ExitCode, IReadOnlyList<string> Lines)
 {
     public bool Succeeded => ExitCode == 0;
 
-    /// <summary>The distinct lines that report an error, or every line when none does.</summary>
+    /// <summary>The distinct lines that report an error, or every line when none does, and any timeout.</summary>
     public IReadOnlyList<string> Errors()
     {
         // MSBuild repeats each error in its summary, with spaces in front.
         List<string> errors =
             [.. Lines.Where(line => line.Contains(": error ")).Select(line => line.Trim()).Distinct()];
-        return errors.Count > 0 ? errors : Lines;
+        IReadOnlyList<string> reported = errors.Count > 0 ? errors : Lines;
+        return ExitCode is null ? [.. reported, "dotnet was stopped because it exceeded its time limit."] : reported;
     }
 }
 

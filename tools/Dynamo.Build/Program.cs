@@ -23,7 +23,7 @@ const string Usage = """
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
           runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
 
-    On Windows or in PowerShell, run ./build.ps1 with the same arguments.
+    On Windows, run .\build.cmd with the same arguments.
     """;
 
 var verb = args.FirstOrDefault();
