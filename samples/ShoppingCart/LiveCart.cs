@@ -4,10 +4,23 @@ using Dynamo.Client;
 namespace ShoppingCart;
 
 /// <summary>Streams a cart to a browser as Server-Sent Events, whichever instance of the shop changes it.</summary>
-public static class LiveCart
+public static partial class LiveCart
 {
     // A weaker read could miss the change that the watch has just reported.
     private static readonly ReadOptions Majority = new() { PR = QuorumLevel.Majority };
+
+    /// <summary>Allows the carts to be watched. If that fails, the shop works without live updates.</summary>
+    public static async Task Enable(IDynamoClient dynamo, ILogger log)
+    {
+        try
+        {
+            await dynamo.Admin.SetBucketPropertiesAsync("carts", properties => properties with { Watch = true });
+        }
+        catch (DynamoException failure)
+        {
+            LogNotEnabled(log, failure.Message);
+        }
+    }
 
     /// <summary>Sends the cart now and after every change, until the browser disconnects or the shop stops.</summary>
     public static async Task Stream(HttpContext context, IDynamoClient dynamo, string shopper)
@@ -36,4 +49,7 @@ public static class LiveCart
             // The browser reconnects, and its new stream starts with the current cart.
         }
     }
+
+    [LoggerMessage(LogLevel.Warning, "Live cart updates could not be enabled. {Reason}")]
+    private static partial void LogNotEnabled(ILogger log, string reason);
 }

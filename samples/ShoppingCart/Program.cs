@@ -46,10 +46,12 @@ app.MapDelete("/cart", static async (string item, HttpContext context, IDynamoCl
     return await cart.Items();
 });
 
-// To limit stock, run "dynamo bucket-type create inventory consistent=true" and start with "--stock inventory".
-var stock = app.Configuration["stock"] is { } type
-    ? new Stock(app.Services.GetRequiredService<IDynamoClient>(), type)
-    : null;
+// Every instance sets up what the shop needs. A cluster with tokens needs the setting Dynamo:AdminToken for this.
+var client = app.Services.GetRequiredService<IDynamoClient>();
+await LiveCart.Enable(client, app.Logger);
+
+// To limit stock, start with "--stock inventory", which names a consistent bucket type.
+var stock = app.Configuration["stock"] is { } type ? await Stock.Open(client, type) : null;
 if (stock is not null)
 {
     app.MapGet("/stock", async (string item) => new { Left = await stock.Left(item) });
@@ -86,7 +88,7 @@ app.MapPost("/orders", async (HttpContext context, IDynamoClient dynamo) =>
 
 // Start once with "--reindex true" to add orders that were stored without the index to it.
 if (app.Configuration.GetValue<bool>("reindex"))
-    Console.WriteLine(await app.Services.GetRequiredService<IDynamoClient>().ReindexAsync<Order>(Order.Bucket));
+    Console.WriteLine(await client.ReindexAsync<Order>(Order.Bucket));
 app.Run();
 
 static Cart CartOf(HttpContext context, IDynamoClient dynamo) => new(dynamo, NameOf(context));

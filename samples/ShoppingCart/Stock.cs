@@ -1,4 +1,5 @@
 using Dynamo.Client;
+using Dynamo.Core;
 
 namespace ShoppingCart;
 
@@ -12,6 +13,13 @@ namespace ShoppingCart;
 public sealed class Stock(IDynamoClient dynamo, string type)
 {
     private readonly string _bucket = BucketName.Of(type, "stock");
+
+    /// <summary>Returns the stock in a consistent bucket type, which is created if it does not exist.</summary>
+    public static async Task<Stock> Open(IDynamoClient dynamo, string type)
+    {
+        await dynamo.Admin.EnsureBucketTypeAsync(type, new BucketProperties { Consistent = true });
+        return new Stock(dynamo, type);
+    }
 
     /// <summary>Returns the number that is left, or null if the item is unlimited.</summary>
     public Task<int?> Left(string item) => dynamo.ReadAsync<int?>(_bucket, item);

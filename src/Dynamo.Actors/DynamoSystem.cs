@@ -116,6 +116,9 @@ public sealed partial class DynamoSystem
     /// <summary>Sets the HTTP URL that this node advertises to its peers.</summary>
     public void AnnounceHttp(string url) => _wiring.State.HttpUrl = url;
 
+    /// <summary>Sets the check for remote clients' changes of bucket types and properties.</summary>
+    internal void AuthorizeWith(Func<BucketAdminRequest, DynamoError?> check) => _wiring.State.Authorize = check;
+
     /// <summary>Executes a get, put or delete. Failures are returned as outcomes.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {
@@ -165,7 +168,7 @@ public sealed partial class DynamoSystem
     }
 
     /// <summary>Sets a bucket's properties cluster-wide; null resets them.</summary>
-    /// <returns>"" once the change is durable on this node, otherwise an error message.</returns>
+    /// <returns>"" once the change is durable here and in use on every reachable node, otherwise an error message.</returns>
     public async Task<string> SetProperties(string bucket, BucketProperties? properties) =>
         (await TrySetProperties(bucket, properties).ConfigureAwait(false))?.Message ?? "";
 
@@ -284,6 +287,7 @@ public sealed partial class DynamoSystem
     {
         _pending.TryAdd(receiver, request);
         if (request is WatchRequest watch) _wiring.Watches.Submit(watch, receiver);
+        else if (request is BucketAdminRequest) _wiring.Actors.Ring.Tell(new Submission(request, receiver));
         else _wiring.Actors.Coordinator.Tell(_wiring.Submission(request, receiver), ActorRefs.NoSender);
         if (ActorSystem.WhenTerminated.IsCompleted) FailPending();
     }

@@ -48,6 +48,8 @@ internal sealed class EmbeddedGateway(EmbeddedCluster cluster, EmbeddedMember pr
 
     private async Task Respond(INodePort node, ulong correlation, ClientRequest request, IActorRef client, IActorRef self)
     {
+        // An embedded cluster has no tokens, and its clients are in the same process.
+        if (request is BucketAdminRequest admin) request = admin with { Denial = null };
         var outcome = await (request is ReadListing step ? _listings.Execute(node, step) : node.Execute(request)).ConfigureAwait(false);
         var response = new WireWriter();
         ClientCodec.WriteReplyHead(response, ringVersion: 0, count: 1);

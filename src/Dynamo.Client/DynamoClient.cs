@@ -44,7 +44,13 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _indexes = options.Indexes;
         _format = options.Format;
+        Admin = new DynamoAdmin(
+            (request, cancel) => Send("admin", RequestRouter.KeyOf(request.Bucket), new AsyncRequest(request), cancel),
+            options);
     }
+
+    /// <inheritdoc/>
+    public IDynamoAdmin Admin { get; }
 
     /// <summary>
     /// The client's actor. It accepts <see cref="Client.Get"/>, <see cref="Client.Put"/>, <see cref="Client.Delete"/>
@@ -276,7 +282,9 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <exception cref="DynamoException">The listing failed, and the keys returned so far are incomplete.</exception>
     public IAsyncEnumerable<Key> Keys(string bucket, CancellationToken cancellationToken = default) =>
-        Keys(TypedBucket.Default, bucket, cancellationToken);
+        TypedBucket.TrySplit(bucket, out var type, out var untyped)
+            ? Keys(type, untyped, cancellationToken)
+            : Keys(TypedBucket.Default, bucket, cancellationToken);
 
     /// <summary>Streams the keys of a bucket in a bucket type, each once and in no particular order.</summary>
     /// <param name="type">The bucket type.</param>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -28,6 +29,13 @@ public sealed record DynamoClientOptions
     /// <summary>The TLS options; null by default.</summary>
     /// <remarks>If null, the client uses <see cref="DynamoClient.TlsConfig"/> if present, or else plain text.</remarks>
     public DynamoClientTls? Tls { get; init; }
+
+    /// <summary>A token with administer permission, for the changes that <see cref="IDynamoAdmin"/> makes.</summary>
+    /// <remarks>
+    /// It is one of the nodes' HTTP tokens. The client signs its requests with it, and never sends the token itself.
+    /// Nodes without tokens accept changes only if their Akka.Remote port listens on a loopback address.
+    /// </remarks>
+    public string? AdminToken { get; init; }
 
     /// <summary>Whether to discover the cluster through Akka's ClusterClient receptionists; false by default.</summary>
     /// <remarks>Requests still go directly to nodes. The receptionist must be able to connect to this host.</remarks>
@@ -102,6 +110,14 @@ public sealed record DynamoClientOptions
         NeedsConnections = true,
         HasFallback = FallbackContacts.Count > 0,
     };
+
+    // The default of a record would print the token.
+    private bool PrintMembers(StringBuilder builder)
+    {
+        var shown = typeof(DynamoClientOptions).GetProperties().Where(static p => p.Name != nameof(AdminToken));
+        builder.AppendJoin(", ", shown.Select(property => $"{property.Name} = {property.GetValue(this)}"));
+        return true;
+    }
 
     /// <summary>Validates the options and returns the parsed <see cref="Contacts"/>.</summary>
     /// <exception cref="ArgumentException">Options are invalid. The message lists every error.</exception>

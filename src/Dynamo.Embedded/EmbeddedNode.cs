@@ -135,7 +135,8 @@ internal sealed class EmbeddedNode : IDisposable
             return true;
         }
 
-        var activity = Telemetry.Arrived(request);
+        // Only the coordinator ends a trace.
+        var activity = request is BucketAdminRequest ? null : Telemetry.Arrived(request);
         var arrival = new Arrival(_clock.Now, activity is not null) { HasPassedDoor = true };
         if (Post(now =>
             {

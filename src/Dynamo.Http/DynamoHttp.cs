@@ -125,6 +125,10 @@ public sealed class DynamoHttp : IAsyncDisposable
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => _dispatcher.Drain(limit);
 
+    /// <summary>Checks a request of the .NET client against this server's tokens.</summary>
+    internal DynamoError? Authorize(BucketAdminRequest request, bool isLocalOnly) =>
+        ClientAuthorization.Check(request, _secrets, isLocalOnly);
+
     /// <summary>Stops listening, gives in-flight requests up to five seconds, then aborts them.</summary>
     public async ValueTask DisposeAsync()
     {

@@ -134,8 +134,14 @@ public sealed class HostedNode : IAsyncDisposable
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
-        Actors.AnnounceHttp(_config.AnnouncedHttp(_http.Port));
+        ConnectActorsToHttp();
         Ended = Supervise(port);
+    }
+
+    private void ConnectActorsToHttp()
+    {
+        Actors.AnnounceHttp(_config.AnnouncedHttp(_http!.Port));
+        Actors.AuthorizeWith(request => _http.Authorize(request, _config.IsLocalOnly));
     }
 
     private IEnumerable<AccessToken> Tokens()
@@ -156,7 +162,7 @@ public sealed class HostedNode : IAsyncDisposable
             await _storage.Erase().ConfigureAwait(false);
             _storage.Engine.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });
             port.Node = Actors = await StartActors().ConfigureAwait(false);
-            Actors.AnnounceHttp(_config.AnnouncedHttp(_http!.Port));
+            ConnectActorsToHttp();
         }
 
         if (!_storage.Lost.IsCompleted) return;

@@ -181,7 +181,7 @@ internal sealed partial class Simulator
 
     /// <summary>Sets a bucket's properties at a node.</summary>
     public void SetProperties(SimulatedNode node, string bucket, BucketProperties properties) =>
-        Step(node, (machine, now, effects) => machine.SetProperties(bucket, properties, now, effects));
+        Step(node, (machine, now, effects) => machine.SetProperties(bucket, properties, awaitsPeers: false, now, effects));
 
     /// <summary>Starts a node's process on its existing disk.</summary>
     public void Start(SimulatedNode node)

@@ -86,6 +86,8 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public async Task<DynamoSystem> Start(int number)
     {
         var node = await Start(number, OpenStore?.Invoke(number) ?? StoreOf(number), Endpoints[Name(number)]);
+        // Like a node without tokens that listens on loopback.
+        node.AuthorizeWith(static _ => null);
         lock (_lock) _nodes[Name(number)] = node;
         return node;
     }
@@ -103,7 +105,11 @@ public sealed class LoopbackCluster : IAsyncDisposable
             .ToImmutableSortedDictionary().SetItem(self, endpoint);
         var options = new DynamoActorOptions
         {
-            Self = self, Founding = Founding, Endpoints = known, Contacts = Contacts, Settings = Settings,
+            Self = self,
+            Founding = Founding,
+            Endpoints = known,
+            Contacts = Contacts,
+            Settings = Settings,
             Time = new ShiftedTime(ClockOffset),
         };
         return DynamoSystem.StartAsync(system, Options(options), store);

@@ -1,5 +1,4 @@
 using Dynamo.Actors.Testing;
-using Dynamo.Core;
 
 namespace Dynamo.Docs.Tests;
 
@@ -10,11 +9,13 @@ public sealed class OneNode : IAsyncLifetime
 
     public string Address => $"127.0.0.1:{_nodes.Endpoints[LoopbackCluster.Name(1)].Port}";
 
-    public async Task InitializeAsync()
+    public Task InitializeAsync() => _nodes.StartAll();
+
+    /// <summary>Stops the node abruptly, and starts it again with the same address and data.</summary>
+    public async Task Restart()
     {
-        await _nodes.StartAll();
-        // The page on watches tells its reader to do this.
-        Assert.Equal("", await _nodes[1].SetProperties("prices", new BucketProperties { Watch = true }));
+        await _nodes.Kill(1);
+        await _nodes.Start(1);
     }
 
     public async Task DisposeAsync() => await _nodes.DisposeAsync();

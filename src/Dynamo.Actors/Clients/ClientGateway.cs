@@ -111,7 +111,10 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
                 continue;
             }
 
-            submissions.Add(_wiring.Submission(request, new GatewayReceiver(Self, Sender, correlation, limiter)));
+            var receiver = new GatewayReceiver(Self, Sender, correlation, limiter);
+            if (request is BucketAdminRequest admin)
+                _wiring.Actors.Ring.Tell(new Submission(admin with { Denial = _wiring.State.Authorize(admin) }, receiver));
+            else submissions.Add(_wiring.Submission(request, receiver));
         }
 
         if (submissions.Count > 0) _wiring.Actors.Coordinator.Tell(new SubmissionBatch(submissions));

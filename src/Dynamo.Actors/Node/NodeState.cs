@@ -26,6 +26,11 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
     /// <summary>The connection errors while no node of the linked cluster is reachable; otherwise null.</summary>
     public volatile string? RemoteClusterError;
 
+    /// <summary>Returns why a remote client's request may not change anything, or null if it may.</summary>
+    /// <remarks>The tokens belong to the HTTP server, which starts after the actors.</remarks>
+    public volatile Func<BucketAdminRequest, DynamoError?> Authorize = static _ => new(
+        ErrorCode.Unavailable, "The node is still starting, or its host does not let clients administer it.");
+
     private volatile RestoreProgress? _restore;
     private double _backgroundShare = 1;
 

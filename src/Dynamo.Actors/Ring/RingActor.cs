@@ -11,6 +11,7 @@ internal sealed class RingActor : MachineActor
     private readonly ClusterViewManager _ring;
     private readonly TaskCompletionSource _ready;
     private readonly Dictionary<RequestId, TaskCompletionSource<Outcome>> _pendingUpdates = [];
+    private readonly Dictionary<RequestId, IOutcomeReceiver> _receivers = [];
     private Instant _nextSelfCheckAt;
 
     /// <summary>Loads the ring from the store.</summary>
@@ -52,6 +53,9 @@ internal sealed class RingActor : MachineActor
             case SetProperties set:
                 _pendingUpdates.Add(_ring.Set(set.Bucket, set.Properties), set.Done);
                 return true;
+            case Submission { Request: BucketAdminRequest admin } submission:
+                _receivers.Add(_ring.Administer(admin, now, Effects), submission.Receiver);
+                return true;
             case RunOnRing run:
                 run.Action(_ring, Effects);
                 return true;
@@ -71,6 +75,13 @@ internal sealed class RingActor : MachineActor
     protected override void OnReply(RequestId request, Outcome outcome)
     {
         if (_pendingUpdates.Remove(request, out var done)) done.TrySetResult(outcome);
+        else if (_receivers.Remove(request, out var receiver)) receiver.Complete(outcome);
+    }
+
+    protected override void PostStop()
+    {
+        foreach (var receiver in _receivers.Values) receiver.Complete(new NotReady($"{Wiring.Self} is stopping."));
+        base.PostStop();
     }
 
     protected override void OnStartOver(IReadOnlyList<StoreChange> initialContent)

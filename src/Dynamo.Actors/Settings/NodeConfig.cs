@@ -101,12 +101,15 @@ public sealed record NodeConfig
         return errors.Count == 0 ? read! : throw new ConfigException(errors);
     }
 
+    /// <summary>Whether only processes on this machine can connect to Akka.Remote.</summary>
+    internal bool IsLocalOnly => IsLoopback(Akka.BindHost.Length > 0 ? Akka.BindHost : Akka.Host);
+
     /// <summary>Returns a warning if unauthenticated remote hosts can connect to Akka.Remote, else "".</summary>
     /// <remarks>HttpOptions.Warning is the equivalent for HTTP.</remarks>
     public string Exposure()
     {
         var host = Akka.BindHost.Length > 0 ? Akka.BindHost : Akka.Host;
-        if (IsLoopback(host) || (Akka.TlsCertificate.Length > 0 && Akka.TlsVerifiesCallers)) return "";
+        if (IsLocalOnly || (Akka.TlsCertificate.Length > 0 && Akka.TlsVerifiesCallers)) return "";
         return Akka.TlsCertificate.Length == 0
             ? $"Akka.Remote listens on {host} without TLS: anyone who can reach port {Akka.Port} can read and write "
                 + "all data, and traffic is not encrypted."

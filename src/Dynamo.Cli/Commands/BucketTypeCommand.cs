@@ -18,7 +18,7 @@ internal static class BucketTypeCommand
           dynamo bucket-type create sessions '{"props":{"r":1,"w":1,"last_write_wins":true}}'
           dynamo bucket-type activate sessions
           dynamo put --type sessions web 4711 "signed in"
-          dynamo bucket-type create accounts consistent=true
+          dynamo bucket-type create accounts consistent=true --if-not-exists
         """;
 
     private const string AcceptLossDetails = """
@@ -67,7 +67,12 @@ internal static class BucketTypeCommand
             foreach (var token in result.Tokens)
                 if (PropsCommand.Validate(token.Value) is { } error) result.AddError(error);
         });
+        var ifNotExists = new Option<bool>("--if-not-exists")
+        {
+            Description = "Succeed if the type already exists with the same properties, and fail if it has others.",
+        };
         var command = new DocumentedCommand(verb, summary, Details) { type, properties };
+        if (verb == "create") command.Add(ifNotExists);
         session.Bind(command, async (parse, node, cancel) =>
         {
             var props = parse.GetValue(properties) switch
@@ -75,7 +80,10 @@ internal static class BucketTypeCommand
                 [var json] when IsJson(json) => Read(json),
                 var pairs => PropsCommand.Read(pairs ?? []),
             };
-            await Send(session, parse, node, verb, new JsonObject { ["type"] = parse.GetValue(type), ["props"] = props }, done, cancel);
+            var body = new JsonObject { ["type"] = parse.GetValue(type), ["props"] = props };
+            if (verb == "create" && parse.GetValue(ifNotExists))
+                await Send(session, parse, node, "create?if_not_exists=true", body, " exists", cancel);
+            else await Send(session, parse, node, verb, body, done, cancel);
             return ExitCode.Success;
         });
         return command;

@@ -80,20 +80,17 @@ public sealed partial class DynamoClient : IDynamoClient
     public IAsyncEnumerable<string> ListKeysAsync(string bucket, CancellationToken cancellationToken = default) =>
         KeysIn(bucket, cancellationToken).Select(static key => key.NameText);
 
-    // Unlike Key.Of, this accepts the names that BucketName.Of returns.
     private static Key KeyIn(string bucket, string key)
     {
         ArgumentNullException.ThrowIfNull(bucket);
         ArgumentNullException.ThrowIfNull(key);
-        return TypedBucket.IsTyped(bucket)
-            ? Key.Of(TypedBucket.TypeOf(bucket), TypedBucket.BucketOf(bucket), key)
-            : Key.Of(bucket, key);
+        return Key.Of(bucket, key);
     }
 
     private IAsyncEnumerable<Key> KeysIn(string bucket, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(bucket);
-        return Keys(TypedBucket.TypeOf(bucket), TypedBucket.BucketOf(bucket), cancellationToken);
+        return Keys(bucket, cancellationToken);
     }
 
     private DynamoEntry<T> ToEntry<T>(ReadAnswer read) =>

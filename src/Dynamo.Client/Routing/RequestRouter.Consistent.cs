@@ -24,7 +24,7 @@ internal sealed partial class RequestRouter
 
     private bool MayUseFallback(ClientRequest request) => request switch
     {
-        ConsistentWriteRequest => false,
+        ConsistentWriteRequest or BucketAdminRequest => false,
         GetRequest get => IsConsistent(get.Key) != true,
         ReadListing { Bucket: { } bucket } => IsConsistent(KeyOf(bucket)) != true,
         FindRequest find => IsConsistent(KeyOf(find.Range.Bucket)) != true,

@@ -76,7 +76,7 @@ internal sealed partial class RequestRouter
     }
 
     /// <summary>Accepts a request, which ends in exactly one <see cref="RouterEffect.Done"/> or FallBack.</summary>
-    /// <param name="request">A get, put, delete, increment, listing step, index query page or watch poll.</param>
+    /// <param name="request">A get, put, delete, increment, listing step, index query page, watch poll or admin request.</param>
     /// <param name="caller">An opaque value that is returned with the outcome.</param>
     /// <param name="now">The current time.</param>
     /// <param name="effects">Receives the effects.</param>
@@ -95,6 +95,7 @@ internal sealed partial class RequestRouter
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
             WatchRequest watch => (KeyOf(watch.Bucket), watch.Wait + WatchRequest.StartTimeout + _settings.Timeout),
+            BucketAdminRequest admin => (KeyOf(admin.Bucket), DynamoAdmin.MinTimeout),
             _ => throw new ArgumentException($"A client cannot send a {request.GetType().Name}.", nameof(request)),
         };
         var timeout = left ?? requestedTimeout ?? _settings.Timeout;
@@ -279,6 +280,7 @@ internal sealed partial class RequestRouter
             FindRequest { Range.IsDescending: true } => ("descending index queries", FindRequest.DescendingLevel),
             FindRequest => ("secondary indexes", FindRequest.Level),
             WatchRequest => ("watches", WatchRequest.Level),
+            BucketAdminRequest => ("administration from a client", BucketAdminRequest.Level),
             _ when TypedBucket.IsTyped(BucketTypes.BucketOf(request)) => ("bucket types", BucketTypes.Level),
             PutRequest { Options.Ttl: not null } => ("TTLs", Expiry.Level),
             ReadListing => ("listing from a client", ReadListing.Level),
@@ -295,6 +297,8 @@ internal sealed partial class RequestRouter
         NotReady or Overloaded => true,
         Unavailable unavailable => !unavailable.MayTakeEffect,
         TimedOut => !routed.IsWrite,
+        // A node that was unreachable when watch was turned on rejects the watch until gossip has reached it.
+        BadRequest => routed.Request is WatchRequest,
         _ => false,
     };
 
@@ -371,7 +375,8 @@ internal sealed partial class RequestRouter
     private NodeId ChooseFirstNode(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
     {
         // A bucket's polls all start at the head of one preference list, so that only one node follows its logs.
-        if (routed.Request is WatchRequest) return default;
+        // So do changes of its properties, so that one node orders those of all clients.
+        if (routed.Request is WatchRequest or BucketAdminRequest) return default;
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
             ? _nodes!.NextHealthy(ref _roundRobinCursor, now)
             : _nodes!.ChooseOwner(list[..Math.Min(list.Length, ReplicationFactorOf(routed.Key.Bucket))], now);
@@ -416,6 +421,7 @@ internal sealed partial class RequestRouter
             ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
             FindRequest or WatchRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),
+            BucketAdminRequest when routed.Rejection is { } rejection => rejection,
             _ => new TimedOut(QuorumKind.W, 1, 0, routed.MayHaveExecuted),
         };
     }

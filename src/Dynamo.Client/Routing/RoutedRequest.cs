@@ -30,7 +30,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     /// <summary>The node that responded last.</summary>
     public NodeId LastResponder { get; private set; }
 
-    public bool IsWrite => Request is not (GetRequest or WatchRequest or FindRequest);
+    public bool IsWrite => Request is not (GetRequest or WatchRequest or FindRequest or BucketAdminRequest);
 
     public int AttemptCount => _attempts.Count;
 
@@ -61,8 +61,8 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     {
         health.OnSent(now);
         _attempts.Add(new Attempt(node, health, now));
-        // A long poll is not load, and must not make the node look busy or stalled.
-        if (Request is WatchRequest) Last.ReleaseInFlight();
+        // A request that waits for other events is not load, and must not make the node look busy or stalled.
+        if (Request is WatchRequest or BucketAdminRequest) Last.ReleaseInFlight();
         return (Id << AttemptBits) | (uint)(_attempts.Count - 1);
     }
 
@@ -114,6 +114,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     public bool MayResend(ResendPolicy policy) => Request switch
     {
         GetRequest or WatchRequest or FindRequest or ReadListing { Step: ListingStep.Begin } => true,
+        BucketAdminRequest => true,
         // It deletes whatever the node reads on arrival, which for a late copy may be a newer value.
         DeleteRequest { Context.IsEmpty: true } => false,
         DeleteRequest => policy != ResendPolicy.Never,

@@ -29,6 +29,9 @@ internal sealed class ConsistentTypeCreation(
 
     public BucketProperties Properties => properties;
 
+    /// <summary>Repeats the checks of the request, because the name may have been taken since it arrived.</summary>
+    public required Func<DynamoError?> Revalidate { private get; init; }
+
     public Phase State { get; private set; }
 
     /// <summary>The reason for <see cref="Phase.Failed"/>, otherwise null.</summary>
@@ -72,7 +75,7 @@ internal sealed class ConsistentTypeCreation(
         {
             var type = new ConsistentType(name, properties.NVal, membership.Self, membership.VoterId);
             var change = new MembershipChange.CreateConsistentType(type, new ChangeOrigin(membership.Self, "", now));
-            if (membership.CommitAlone(change, effects) is { } error) Fail(error);
+            if ((Revalidate() ?? membership.CommitAlone(change, effects)) is { } error) Fail(error);
             else State = Phase.Settling;
         }
         else if (hasTimedOut)

@@ -115,6 +115,8 @@ internal static class MessageTable
         GossipDigest => new(Tag.GossipDigest, 0, To.Gossip),
         GossipState => new(Tag.GossipState, 0, To.Gossip),
         PropertyDigests => new(Tag.PropertyDigests, 3, To.Gossip),
+        PropertySync => new(Tag.PropertySync, PropertySync.Level, To.Gossip),
+        PropertySyncReply => new(Tag.PropertySyncReply, PropertySync.Level, To.Gossip),
         MembershipDigest => new(Tag.MembershipDigest, 0, To.Membership),
         MembershipState => new(Tag.MembershipState, 0, To.Membership),
         DurabilityQuery => new(Tag.DurabilityQuery, 6, To.Membership),

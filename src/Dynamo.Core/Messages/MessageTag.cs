@@ -80,6 +80,8 @@ internal enum MessageTag : byte
     SummaryGetReply = 151,
     VersionAgeGet = 195,
     VersionAgeReply = 196,
+    PropertySync = 200,
+    PropertySyncReply = 201,
     NodeStopping = 210,
     NodeStoppingReply = 211,
 }
@@ -97,6 +99,7 @@ internal enum RequestTag : byte
     FindRequest = 8,
     ConsistentWriteRequest = 20,
     WatchRequest = 30,
+    BucketAdminRequest = 45,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -119,4 +122,5 @@ internal enum OutcomeTag : byte
 
     // 21 is WireCodec.TraitsPrefix, and 42 is WireCodec.AgePrefix.
     WatchPage = 30,
+    CurrentProperties = 45,
 }

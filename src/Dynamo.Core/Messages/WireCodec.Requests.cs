@@ -63,6 +63,9 @@ public static partial class WireCodec
             case WatchRequest r:
                 WriteWatch(to, r);
                 break;
+            case BucketAdminRequest r:
+                WriteAdministration(to, r);
+                break;
             case ReadListing r:
                 to.Byte((byte)RequestTag.ReadListing);
                 to.Fixed64(r.Listing);
@@ -102,6 +105,7 @@ public static partial class WireCodec
                 Key(ref from), Context(ref from), PutOptions(ref from), GetOptions(ref from)),
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),
             RequestTag.WatchRequest => ReadWatchRequest(ref from),
+            RequestTag.BucketAdminRequest => ReadBucketAdminRequest(ref from),
             RequestTag.IncrementRequest => Increment(ref from),
             RequestTag.OwnerReadRequest => new OwnerReadRequest(
                 Key(ref from), from.Number(), from.Count(int.MaxValue), GetOptions(ref from)),
@@ -221,6 +225,9 @@ public static partial class WireCodec
             case WatchPage o:
                 WriteWatch(to, o);
                 break;
+            case CurrentProperties o:
+                WriteAdministration(to, o);
+                break;
             case Listing o:
                 to.Byte((byte)OutcomeTag.Listing);
                 OptionalBucket(to, o.Bucket);
@@ -276,6 +283,7 @@ public static partial class WireCodec
             OutcomeTag.Stored => ReadStored(ref from),
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
+            OutcomeTag.CurrentProperties => new CurrentProperties(BucketProperties(ref from, out _)),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(

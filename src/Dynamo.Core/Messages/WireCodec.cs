@@ -102,6 +102,15 @@ public static partial class WireCodec
                 Hashes(to, m.Digests);
                 to.Bool(m.WantsReply);
                 break;
+            case PropertySync m:
+                Id(to, m.Id);
+                Bucket(to, m.Bucket);
+                Properties(to, m.Entries);
+                break;
+            case PropertySyncReply m:
+                Id(to, m.Id);
+                Properties(to, m.Entries);
+                break;
             case DurabilityQuery m:
                 Id(to, m.Id);
                 break;
@@ -272,6 +281,8 @@ public static partial class WireCodec
             MessageTag.GossipState => new GossipState(
                 from.Text(MaxClusterIdBytes), Properties(ref from), from.Bool()),
             MessageTag.PropertyDigests => new PropertyDigests(from.Text(MaxClusterIdBytes), Hashes(ref from), from.Bool()),
+            MessageTag.PropertySync => new PropertySync(Id(ref from), from.Bucket()?.Text ?? "", Properties(ref from)),
+            MessageTag.PropertySyncReply => new PropertySyncReply(Id(ref from), Properties(ref from)),
             MessageTag.DurabilityQuery => new DurabilityQuery(Id(ref from)),
             MessageTag.DurabilityReply => new DurabilityReply(Id(ref from), from.Text(MaxReasonBytes)),
             MessageTag.SummaryGet => new SummaryGet(Id(ref from)),

@@ -25,6 +25,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private readonly List<(RequestId Request, string Bucket, BucketProperties? Properties)> _pendingChanges = [];
     private readonly Dictionary<RequestId, List<RequestId>> _awaitingWrite = [];
     private readonly List<ConsistentTypeCreation> _creations = [];
+    private readonly PropertyRequests _requests;
     private ulong _nextRequest;
 
     // The inputs of the last published view.
@@ -47,6 +48,12 @@ internal sealed class ClusterViewManager : INodeMachine
             NVals = () => _gossip.Buckets.NVals,
             StoreSizes = store.Sizes,
         };
+        _requests = new PropertyRequests(_gossip, founding.ClusterId, settings)
+        {
+            ReachablePeers = () => Peers.Where(_detector.IsReachable),
+            Rings = () => Rings,
+            Known = EffectiveProperties,
+        };
         UpdatePeers();
     }
 
@@ -65,9 +72,11 @@ internal sealed class ClusterViewManager : INodeMachine
     public string? Rejection { get; private set; }
 
     public Instant Deadline => Instant.Min(
-        _pendingChanges.Count == 0 ? Instant.Never : _gossip.NextBroadcastAt,
+        Instant.Min(HasPendingChanges ? _gossip.NextBroadcastAt : Instant.Never, _requests.Deadline),
         Instant.Min(Instant.Min(Membership.Deadline, _clocks.Deadline),
             Instant.Min(_detector.Deadline, _gossip.Deadline)));
+
+    private bool HasPendingChanges => _pendingChanges.Count > 0 || _requests.HasUndecided;
 
     // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
     private RingState Rings =>
@@ -121,6 +130,12 @@ internal sealed class ClusterViewManager : INodeMachine
             case MessageRoom.Clocks:
                 _clocks.OnMessage(from, message, now, effects);
                 break;
+            case MessageRoom.Gossip when message is PropertySync sync:
+                _requests.OnSync(from, sync, effects);
+                break;
+            case MessageRoom.Gossip when message is PropertySyncReply reply:
+                _requests.OnReply(from, reply, effects);
+                break;
             default:
                 _gossip.OnMessage(from, message, effects);
                 break;
@@ -141,7 +156,8 @@ internal sealed class ClusterViewManager : INodeMachine
         _clocks.OnTime(now, effects);
         _gossip.OnTime(now, effects);
         Membership.OnTime(now, effects);
-        if (_pendingChanges.Count > 0 && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
+        _requests.OnTime(now, effects);
+        if (HasPendingChanges && now >= _gossip.NextBroadcastAt) ApplyPropertyChanges(now, effects);
         AdvanceCreations(now, effects);
         Publish(effects);
     }
@@ -151,17 +167,29 @@ internal sealed class ClusterViewManager : INodeMachine
         if (Membership.OwnsWrite(id)) Membership.OnWritten(id, result, effects);
         foreach (var (request, error) in _gossip.OnWritten(id, result))
             if (_awaitingWrite.Remove(request, out var waiting))
-                foreach (var waiter in waiting) Respond(waiter, error, effects);
+                foreach (var waiter in waiting) OnChangeWritten(waiter, error, now, effects);
         AdvanceCreations(now, effects);
         Publish(effects);
     }
 
-    /// <summary>Queues a change of properties (null resets them); the request completes once locally durable.</summary>
-    /// <remarks>A change that creates a consistent type completes once every member can use the type.</remarks>
-    public RequestId Set(string bucket, BucketProperties? properties)
+    /// <summary>Queues a change of properties (null resets them).</summary>
+    /// <remarks>
+    /// The request completes once the change is durable here and, with <paramref name="awaitsPeers"/>, in use on every
+    /// reachable node. A change that creates a consistent type completes once every member can use the type.
+    /// </remarks>
+    public RequestId Set(string bucket, BucketProperties? properties, bool awaitsPeers = true)
     {
         var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        if (awaitsPeers) _requests.Add(request, bucket);
         _pendingChanges.Add((request, bucket, properties));
+        return request;
+    }
+
+    /// <summary>Starts an idempotent request for a bucket type or a bucket's properties.</summary>
+    public RequestId Administer(BucketAdminRequest admin, Instant now, Effects effects)
+    {
+        var request = new RequestId(PropertyRequestBit | ++_nextRequest);
+        _requests.Add(request, admin, now, effects);
         return request;
     }
 
@@ -183,19 +211,36 @@ internal sealed class ClusterViewManager : INodeMachine
     private void ApplyPropertyChanges(Instant now, Effects effects)
     {
         var (rings, waiting) = (Rings, new List<RequestId>());
-        foreach (var (request, bucket, properties) in _pendingChanges)
+        foreach (var (request, bucket, properties) in _pendingChanges) Apply(request, [(bucket, properties)]);
+        _pendingChanges.Clear();
+        // Each decision sees the changes of the requests before it.
+        foreach (var (request, admin) in _requests.TakeUndecided())
         {
-            var creates = PropertyChange.CreatesConsistentType(bucket, properties, rings);
-            var error = creates
-                ? _gossip.Validate(bucket, properties, rings)
-                : _gossip.QueueChange(bucket, properties, rings);
-            if (error is not null) Reject(request, error, effects);
-            else if (!creates) waiting.Add(request);
-            else _creations.Add(new(request, TypedBucket.TypeOf(bucket), properties!, Membership, _settings, now));
+            List<(string, BucketProperties?)> changes = [];
+            if (BucketAdministration.Decide(admin, EffectiveProperties(), rings, changes) is { } outcome)
+                _requests.Complete(request, outcome, effects);
+            else Apply(request, changes);
         }
 
-        _pendingChanges.Clear();
         if (waiting.Count > 0) _awaitingWrite.Add(_gossip.BroadcastChanges(now, effects), waiting);
+
+        void Apply(RequestId request, List<(string Bucket, BucketProperties? Properties)> changes)
+        {
+            if (changes is [var (type, requested)] && PropertyChange.CreatesConsistentType(type, requested, rings))
+            {
+                if (_gossip.Validate(type, requested, rings) is { } invalid) _requests.Fail(request, invalid, effects);
+                else _creations.Add(new(request, TypedBucket.TypeOf(type), requested!, Membership, _settings, now)
+                {
+                    Revalidate = () => _gossip.Validate(type, requested, Rings),
+                });
+                return;
+            }
+
+            DynamoError? error = null;
+            foreach (var (bucket, properties) in changes) error ??= _gossip.QueueChange(bucket, properties, rings);
+            if (error is null) waiting.Add(request);
+            else _requests.Fail(request, error, effects);
+        }
     }
 
     // The commit fixes only n_val. The other properties are gossiped as soon as it is made, so that they survive a
@@ -211,7 +256,7 @@ internal sealed class ClusterViewManager : INodeMachine
                 && creation.State == ConsistentTypeCreation.Phase.Settling
                 && _gossip.QueueChange(TypedBucket.OfType(creation.Name), creation.Properties, Rings) is null)
                 _gossip.BroadcastChanges(now, effects);
-            if (creation.Error is { } error) Reject(creation.Request, error, effects);
+            if (creation.Error is { } error) _requests.Fail(creation.Request, error, effects);
             else if (creation.State == ConsistentTypeCreation.Phase.Created)
                 _pendingChanges.Add(
                     (creation.Request, TypedBucket.ActivationOf(creation.Name), BucketProperties.Standard));
@@ -230,11 +275,11 @@ internal sealed class ClusterViewManager : INodeMachine
         return _table.All;
     }
 
-    private static void Reject(RequestId request, DynamoError error, Effects effects) =>
-        effects.Reply(request, new NotReady(error.Message) { Code = error.Code });
-
-    private static void Respond(RequestId request, string? error, Effects effects) => effects.Reply(
-        request, string.IsNullOrEmpty(error) ? new Stored(ReadOnlyMemory<byte>.Empty, []) : new NotReady(error));
+    private void OnChangeWritten(RequestId request, string error, Instant now, Effects effects)
+    {
+        if (error.Length == 0) _requests.OnDurable(request, now, effects);
+        else _requests.Fail(request, new(ErrorCode.Unavailable, error), effects);
+    }
 
     // Passes the current participants on to the failure detector, the gossip and the clock monitor.
     private void UpdatePeers()

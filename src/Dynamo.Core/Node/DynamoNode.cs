@@ -137,6 +137,8 @@ public sealed partial class DynamoNode
         RequestId id = default;
         if (request is WatchRequest watch)
             Invoke(WatchMailbox(), (service, at, e) => id = ((WatchService)service).Request(watch, at, e), now, effects);
+        else if (request is BucketAdminRequest admin)
+            Invoke(_ring, (_, at, e) => id = _viewManager.Administer(admin, at, e), now, effects);
         else
             Invoke(_coordinator, (_, at, e) => id = _requestCoordinator.Request(request, at, e, arrival), now, effects);
         return id;
@@ -151,12 +153,17 @@ public sealed partial class DynamoNode
         Invoke(_coordinator, (_, at, e) => _requestCoordinator.Leave(listing, at, e), now, effects);
 
     /// <summary>Sets a bucket's properties (null resets them), and returns the id of the response.</summary>
-    public RequestId SetProperties(string bucket, BucketProperties? properties, Instant now, Effects effects)
+    public RequestId SetProperties(string bucket, BucketProperties? properties, Instant now, Effects effects) =>
+        SetProperties(bucket, properties, awaitsPeers: true, now, effects);
+
+    /// <inheritdoc cref="ClusterViewManager.Set"/>
+    internal RequestId SetProperties(
+        string bucket, BucketProperties? properties, bool awaitsPeers, Instant now, Effects effects)
     {
         RequestId id = default;
         Invoke(_ring, (ring, at, e) =>
         {
-            id = _viewManager.Set(bucket, properties);
+            id = _viewManager.Set(bucket, properties, awaitsPeers);
             ring.OnTime(at, e);
         }, now, effects);
         return id;

@@ -55,10 +55,11 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     public string NameText => Encoding.UTF8.GetString(_name);
 
     /// <summary>Creates a key, throwing if the arguments are invalid.</summary>
+    /// <remarks>The bucket may be one in a bucket type, as named by <see cref="TypedBucket.Name"/>.</remarks>
     /// <exception cref="ArgumentException">The bucket or the key is empty, too long or not valid UTF-16.</exception>
     public static Key Of(string bucket, string name) =>
-        TryCreate(bucket, StrictUtf8.GetBytes(name), out var key, out var error)
-            ? key
+        TypedBucket.TrySplit(bucket, out var type, out var untyped) ? Of(type, untyped, name)
+            : TryCreate(bucket, StrictUtf8.GetBytes(name), out var key, out var error) ? key
             : throw new ArgumentException(error);
 
     /// <summary>Creates a key in a typed bucket, throwing if the arguments are invalid.</summary>

@@ -69,6 +69,15 @@ public static partial class TypedBucket
     /// <summary>Returns the bucket without its type, or "" for a type itself.</summary>
     public static string BucketOf(string name) => IsTyped(name) ? name[TypePart(name).Length..] : name;
 
+    /// <summary>Attempts to split a name of any origin into a type and a bucket, without validating them.</summary>
+    internal static bool TrySplit(string? name, out string type, out string bucket)
+    {
+        var isTyped = name is not null && IsTyped(name) && !TypePart(name).IsEmpty;
+        type = isTyped ? TypeOf(name!) : Default;
+        bucket = isTyped ? BucketOf(name!) : name ?? "";
+        return isTyped;
+    }
+
     /// <summary>Formats an encoded name for display: <c>carts</c> or <c>kv/carts</c>.</summary>
     public static string Show(string name) =>
         DataBucket.Is(name) ? Show(DataBucket.WithoutMarker(name))

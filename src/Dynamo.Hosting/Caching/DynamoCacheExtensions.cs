@@ -1,4 +1,5 @@
 using Dynamo.Client;
+using Dynamo.Core;
 using Dynamo.Hosting;
 using Microsoft.Extensions.Caching.Distributed;
 
@@ -16,7 +17,8 @@ public static class DynamoCacheExtensions
     public static IServiceCollection AddDynamoDistributedCache(this IServiceCollection services, string bucket = "cache")
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (Dynamo.Core.Key.ValidateBucket(bucket) is { } error) throw new ArgumentException(error.Message, nameof(bucket));
+        TypedBucket.TrySplit(bucket, out var type, out var untyped);
+        if (TypedBucket.Encode(type, untyped, out _) is { } error) throw new ArgumentException(error.Message, nameof(bucket));
         services.AddSingleton(new BucketRule(bucket, CacheEntry.Newest));
         return services.AddSingleton<IDistributedCache>(
             provider => new DynamoCache(provider.GetRequiredService<DynamoClient>(), bucket, provider.GetService<TimeProvider>() ?? TimeProvider.System));

@@ -57,6 +57,10 @@ internal static class TypeEndpoints
         var response = ctx.Target.Segments[^1] switch
         {
             "create" when TypedBucket.ValidateType(name) is { } invalid => HttpResponses.Error(ctx, 400, invalid),
+            "create" when ctx.Target.Query("if_not_exists") is { } flag && OperationQuery.ReadFlag(flag) != false =>
+                OperationQuery.ReadFlag(flag) is null
+                    ? HttpResponses.Text(ctx, 400, "if_not_exists query parameter must be true or false")
+                    : CreateIfMissing(ctx, name, update),
             "create" when BucketTypes.ValidateNew(name, ctx.Node.BucketTypes) is { } conflict =>
                 HttpResponses.Error(ctx, 409, conflict),
             "create" => Set(ctx, name, BucketProperties.Standard, update),
@@ -68,6 +72,23 @@ internal static class TypeEndpoints
             _ => PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard),
         };
         await response.ConfigureAwait(false);
+    }
+
+    private static async Task CreateIfMissing(HttpRequestContext ctx, string type, byte[]? body)
+    {
+        var properties = BucketProperties.Standard;
+        if (Parse(type, body, ref properties) is { } error)
+        {
+            await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
+            return;
+        }
+
+        // The route has already required administer permission.
+        var request = new BucketAdminRequest(AdminAction.CreateType, TypedBucket.OfType(type), properties) { Denial = null };
+        var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
+        await (outcome.IsSuccess ? HttpResponses.Success(ctx, "application/json")
+            : outcome is BadRequest ? HttpResponses.Text(ctx, 409, outcome.Message)
+            : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
     private static async Task AcceptLoss(HttpRequestContext ctx, BucketType type)
@@ -99,15 +120,19 @@ internal static class TypeEndpoints
             await Set(ctx, type.Name, type.Properties, body).ConfigureAwait(false);
     }
 
+    private static Task Set(HttpRequestContext ctx, string type, BucketProperties properties, byte[]? body) =>
+        Parse(type, body, ref properties) is { } error
+            ? HttpResponses.Error(ctx, 400, error)
+            : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
+
     // Changes only the properties that the body specifies.
-    private static Task Set(HttpRequestContext ctx, string type, BucketProperties properties, byte[]? body)
+    private static DynamoError? Parse(string type, byte[]? body, ref BucketProperties properties)
     {
         var error = body is null ? null
             : PropertiesEndpoint.ParseUpdate(body, properties, out properties) ?? CheckUnsupported(body);
         if (type == TypedBucket.Default && properties.DataType is not null)
             error ??= DynamoError.Invalid(DataTypes.RequiresBucketTypeMessage);
-        error ??= properties.Validate();
-        return error is not null ? HttpResponses.Error(ctx, 400, error) : PropertiesEndpoint.Set(ctx, TypedBucket.OfType(type), properties);
+        return error ?? properties.Validate();
     }
 
     private static DynamoError? Read(byte[] body, out string type, out bool hasProperties)

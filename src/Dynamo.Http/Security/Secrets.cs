@@ -74,6 +74,10 @@ internal sealed class Secrets : IDisposable
         return found;
     }
 
+    /// <summary>Returns the highest grant whose token hash satisfies a test, or null. Every token is tested.</summary>
+    public Grant? Find(Func<byte[], bool> matches) =>
+        Volatile.Read(ref _grants).Where(grant => matches(grant.Hash)).MaxBy(static grant => grant.Permission);
+
     public void Dispose() => _timer?.Dispose();
 
     private static ReloadableFile<T> Open<T>(string file, FileReader<T> read, string errorPrefix)

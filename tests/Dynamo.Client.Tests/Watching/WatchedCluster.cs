@@ -1,4 +1,3 @@
-using Dynamo.Actors.Testing;
 using Dynamo.Core;
 using Dynamo.Embedded;
 
@@ -15,8 +14,6 @@ internal static class WatchedCluster
         var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 16 });
         await cluster.WhenConnected();
         Assert.Equal("", await cluster["node1"].Port.SetProperties("b", Watched));
-        await LoopbackCluster.Until(
-            () => cluster.Nodes.All(static node => node.Port.Properties("b").Watch), "all nodes have the property");
         return cluster;
     }
 

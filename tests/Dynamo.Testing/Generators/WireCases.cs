@@ -39,6 +39,8 @@ internal static class WireCases
         r => new GossipDigest(Any.Text(r), r.Next()),
         r => new GossipState(Any.Text(r), Properties(r), r.Chance(0.5)),
         r => new PropertyDigests(Any.Text(r), Any.Many(r, 9, static x => x.Next()), r.Chance(0.5)),
+        r => new PropertySync(Any.Id(r), Any.Key(r).Bucket, Properties(r)),
+        r => new PropertySyncReply(Any.Id(r), Properties(r)),
         r => new DurabilityQuery(Any.Id(r)),
         r => new DurabilityReply(Any.Id(r), Any.Text(r)),
         r => new SummaryGet(Any.Id(r)),
@@ -116,6 +118,11 @@ internal static class WireCases
         Increment,
         r => new OwnerReadRequest(Any.Key(r), r.Next(), r.Below(int.MaxValue), Any.GetOptions(r)),
         r => new WatchRequest(Any.Key(r).Bucket, Any.Bytes(r, r.Below(9)), Any.Text(r), TimeSpan.FromTicks(r.Below(1 << 30))),
+        r => new BucketAdminRequest((AdminAction)r.Below(4), Any.Key(r).Bucket, Any.Properties(r))
+        {
+            Expected = Any.Properties(r),
+            Signature = Any.Bytes(r, r.Below(2) * BucketAdminRequest.SignatureBytes),
+        },
         r => new ReadListing(r.Next(), (ListingStep)r.Below(3), MaybeBucket(r)),
         r => new FindRequest(Range(r), 1 + r.Below(FindRequest.MostOnPage)) { Pattern = Any.Text(r), Timeout = Any.MaybeSpan(r) },
     ];
@@ -127,6 +134,7 @@ internal static class WireCases
         r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)) { Version = r.Chance(0.5) ? 0 : (long)(r.Next() >> 1) },
         r => new ConditionFailed(r.Chance(0.5)),
         r => new WatchPage(Any.Many(r, 5, Name), Any.Text(r), r.Chance(0.5)),
+        r => new CurrentProperties(Any.Properties(r)),
         r => new Listing(MaybeBucket(r), Any.Many(r, 5, Name), r.Chance(0.5)),
         r => new Matches(Any.Many(r, 5, static x => Place(x, 9)), r.Chance(0.5)),
         r => new Unavailable((QuorumKind)r.Below(5), r.Below(17), r.Below(17), r.Chance(0.5)),
