@@ -36,7 +36,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     {
         (_options, _folderLock, _system, _journal, _memory) = (options, folderLock, system, journal, memory);
         _lastHintStamp = journal.Header.Openings << StampCountBits;
-        _queue = new WriteQueue(memory, options.Storage);
+        _queue = new WriteQueue(memory, options.Storage, options.Memory);
         var storage = new SnapshotStorage(system, options.PersistenceId);
         _snapshots = new Snapshots(memory, _queue, journal, storage, options, snapshotBytes);
         _writer = new JournalWriter(_queue, journal, _snapshots, options);
@@ -45,7 +45,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
 
     public string Name => EngineName;
 
-    public string? Error => _writer.Error ?? _snapshots.Error;
+    public string? Error => _writer.Error ?? _snapshots.Error ?? _queue.Error;
 
     public int Backlog => _queue.Backlog;
 
@@ -134,7 +134,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     {
         _journal.Header = _journal.Header with { IsAttached = isAttached };
         var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _queue.EnqueueBarrier(_queue.Failures, forcesEvent: true, written.SetResult);
+        _queue.EnqueueBarrier(_queue.Rollbacks, forcesEvent: true, written.SetResult);
         if ((await written.Task.ConfigureAwait(false)).Error is { } error) throw new JournalException(error);
     }
 
@@ -142,6 +142,23 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     /// <exception cref="StoreFailedException">The copy cannot be written, or a write failed meanwhile.</exception>
     public SqliteExport Export(CancellationToken cancel) =>
         SqliteExport.Write(_options.Folder, Memory, _queue, _journal.Header.Openings, cancel);
+
+    /// <summary>Writes a copy that may replace this store, which must not be written meanwhile.</summary>
+    /// <inheritdoc cref="SqliteExport.Verify" path="/exception"/>
+    public SqliteExport ExportVerified()
+    {
+        var export = Export(CancellationToken.None);
+        try
+        {
+            export.Verify(Memory);
+            return export;
+        }
+        catch
+        {
+            export.Dispose();
+            throw;
+        }
+    }
 
     /// <summary>Creates a job that writes this store's backups in the SQLite engine's format.</summary>
     public static BackupJob BackupsOf(Func<AkkaPersistenceEngine> engine, string folder, string runtime) =>

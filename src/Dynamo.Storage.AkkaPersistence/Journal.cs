@@ -14,6 +14,8 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class Journal(PersistenceSystem system, PersistenceOptions options)
 {
+    private const string CannotRead = "The journal cannot be read";
+
     private IActorRef? _actor;
     private Moment _confirmedAt = Moment.Now;
     private long _claimedAt, _truncatedUpTo, _obsoleteUpTo;
@@ -36,8 +38,24 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
     /// <summary>Starts the persistent actor and replays the journal.</summary>
     public async Task Recover(Replay replay)
     {
-        await StartActor(replay).ConfigureAwait(false);
-        // Not the actor's own number, which a snapshot raises even if the journal has been lost.
+        var end = await StartActor().ConfigureAwait(false);
+        for (var next = replay.SnapshotAt + 1; next <= end;)
+        {
+            var last = Math.Min(next + options.Memory.ReplayPageEvents - 1, end);
+            var events = await ReadPage(next, last).ConfigureAwait(false);
+            // Sequence numbers have no gaps, so the check below reports the missing events.
+            if (events.Count == 0) break;
+            foreach (var stored in events)
+            {
+                if (stored.Payload is not WriteBatch batch)
+                    throw new JournalException($"The journal contains an event of type {stored.Payload.GetType()}.");
+                replay.OnEvent(stored.SequenceNr, batch);
+            }
+
+            next = last + 1;
+        }
+
+        // Read again: the actor's first event must follow the last replayed one, or it would void acknowledged events.
         replay.Complete(await Highest().ConfigureAwait(false));
         Acknowledged = replay.Applied;
         Release(replay.SnapshotAt);
@@ -106,7 +124,7 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
     private async Task Reconnect()
     {
         var started = Moment.Now;
-        var highest = await StartActor(null).ConfigureAwait(false);
+        var highest = await StartActor().ConfigureAwait(false);
         if (highest < Acknowledged)
             throw new JournalLostException(
                 $"The journal {options.PersistenceId} ends at event {highest}, although event {Acknowledged} was "
@@ -129,12 +147,20 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
             throw new JournalException($"The journal ends at event {highest} instead of {expected}.");
     }
 
-    private Task<long> StartActor(Replay? replay)
+    private Task<long> StartActor()
     {
         var id = options.PersistenceId;
         var recovered = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _actor = system.System.ActorOf(Props.Create(() => new JournalActor(id, replay, recovered)));
-        return recovered.Task;
+        _actor = system.System.ActorOf(Props.Create(() => new JournalActor(id, recovered)));
+        return system.WaitFor(recovered.Task, CannotRead);
+    }
+
+    private async Task<IReadOnlyList<IPersistentRepresentation>> ReadPage(long from, long to)
+    {
+        var (journal, id) = (system.Journal, options.PersistenceId);
+        var reader = system.System.ActorOf(Props.Create(() => new JournalPageReader(journal, id)));
+        var page = await system.Ask(reader, CannotRead, _ => new JournalPageReader.Read(from, to)).ConfigureAwait(false);
+        return ((JournalPageReader.Page)page).Events;
     }
 
     /// <summary>Returns the highest sequence number in the journal.</summary>
@@ -142,8 +168,7 @@ internal sealed class Journal(PersistenceSystem system, PersistenceOptions optio
 
     // The response is the first event of the range, or RecoverySuccess if the range is empty.
     private Task<object> Read(long from, long to) => system.Ask(
-        system.Journal, "The journal cannot be read",
-        replyTo => new ReplayMessages(from, to, 1, options.PersistenceId, replyTo));
+        system.Journal, CannotRead, replyTo => new ReplayMessages(from, to, 1, options.PersistenceId, replyTo));
 
     // Both clocks, because the monotonic one stands still while the machine is suspended.
     private readonly record struct Moment(long Timestamp, DateTime Utc)

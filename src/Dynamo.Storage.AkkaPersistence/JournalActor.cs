@@ -11,21 +11,12 @@ internal sealed class JournalActor : ReceivePersistentActor
 
     /// <summary>Creates the actor.</summary>
     /// <param name="persistenceId">The persistence id.</param>
-    /// <param name="replay">Receives the events; null to read only the highest sequence number.</param>
-    /// <param name="recovered">Completes with the highest sequence number, or with the recovery failure.</param>
-    public JournalActor(string persistenceId, Replay? replay, TaskCompletionSource<long> recovered)
+    /// <param name="recovered">Completes with the highest sequence number, or with the failure to read it.</param>
+    public JournalActor(string persistenceId, TaskCompletionSource<long> recovered)
     {
-        (PersistenceId, _recovered) = (persistenceId, recovered);
-        Recovery = replay is null ? Recovery.None
-            : new Recovery(
-                replay.SnapshotAt == 0
-                    ? SnapshotSelectionCriteria.None
-                    : new SnapshotSelectionCriteria(replay.SnapshotAt));
-
-        Recover<SnapshotOffer>(offer => replay!.OnSnapshot(offer.Metadata.SequenceNr));
-        Recover<WriteBatch>(batch => replay!.OnEvent(LastSequenceNr, batch));
+        PersistenceId = persistenceId;
+        _recovered = recovered;
         Recover<RecoveryCompleted>(_ => recovered.TrySetResult(LastSequenceNr));
-        RecoverAny(other => throw new JournalException($"The journal contains an event of type {other.GetType()}."));
 
         Command<WriteBatch>(batch =>
         {
@@ -43,7 +34,8 @@ internal sealed class JournalActor : ReceivePersistentActor
 
     public override string PersistenceId { get; }
 
-    public override Recovery Recovery { get; }
+    /// <summary>Replays nothing; <see cref="JournalPageReader"/> reads the events.</summary>
+    public override Recovery Recovery => Recovery.None;
 
     protected override void OnRecoveryFailure(Exception reason, object? message = null) =>
         _recovered.TrySetException(JournalException.Of("The journal cannot be read", reason));

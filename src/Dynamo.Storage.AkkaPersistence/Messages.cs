@@ -31,8 +31,15 @@ internal sealed record SnapshotPart(ReadOnlyMemory<byte> Changes);
 internal class JournalException(string message, Exception? cause = null) : Exception(message, cause)
 {
     /// <summary>Wraps a plugin's exception, keeping the message of its root cause.</summary>
-    public static JournalException Of(string operation, Exception cause) =>
-        new($"{operation}: {cause.GetBaseException().Message.ReplaceLineEndings(" ").TrimEnd('.')}.", cause);
+    public static JournalException Of(string operation, Exception cause)
+    {
+        // A driver's root cause is often a bare socket error. Its own message says what it was doing.
+        var root = cause.GetBaseException();
+        var message = cause is System.Data.Common.DbException && !cause.Message.Contains(root.Message)
+            ? $"{cause.Message.TrimEnd('.')}: {root.Message}"
+            : root.Message;
+        return new($"{operation}: {message.ReplaceLineEndings(" ").TrimEnd('.')}.", cause);
+    }
 }
 
 /// <summary>Another process has written to the journal, or events were lost. This process must stop writing.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime;
 using Akka.Configuration;
 
 namespace Dynamo.Storage;
@@ -22,7 +23,13 @@ internal sealed record PersistenceOptions
     /// <summary>The size in bytes at which a snapshot part ends. The last record of a part may exceed it.</summary>
     public int SnapshotPartBytes { get; init; } = 1 << 20;
 
-    /// <summary>The maximum time to wait for a response from a plugin.</summary>
+    /// <summary>The shares of the heap for the rows and for buffers.</summary>
+    public MemoryBudget Memory { get; init; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
+    /// <summary>Returns the number of methods compiled so far; see <see cref="StartupWatchdog"/>.</summary>
+    public Func<long> CompiledMethods { get; init; } = static () => JitInfo.GetCompiledMethodCount();
+
+    /// <summary>The maximum time to wait for a response from a plugin. At startup, progress restarts it.</summary>
     public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(35);
 
     /// <summary>The time after opening before the journal may be truncated; see <see cref="Journal"/>.</summary>

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -25,7 +26,7 @@ internal static class PersistenceStartup
     {
         var marker = EngineMarker.Read(options.Folder);
         var import = marker is null && File.Exists(Path.Combine(options.Folder, SqliteEngine.FileName))
-            ? SqliteImport.Read(options.Storage)
+            ? SqliteImport.Read(options.Storage, options.Memory)
             : null;
         var folderLock = FolderLock.Take(options.Folder);
         var (system, engine) = ((PersistenceSystem?)null, (AkkaPersistenceEngine?)null);
@@ -34,7 +35,9 @@ internal static class PersistenceStartup
             SqliteExport.DeleteLeftovers(options.Folder);
             system = new PersistenceSystem(options);
             var journal = new Journal(system, options);
-            var (memory, found, snapshotBytes) = await Recover(system, journal, options).ConfigureAwait(false);
+            // Content that will be replaced is not loaded, because an import already fills the memory.
+            var memory = import is null && !erases ? new MemoryEngine() : null;
+            var (found, snapshotBytes) = await Recover(system, journal, memory, options).ConfigureAwait(false);
             var isCurrent = IsCurrentJournal(options, marker, found, isImport: import is not null);
             var openings = Math.Max(found?.Openings ?? 0, import?.Openings ?? 0) + 1;
             var journalId = isCurrent ? found!.JournalId : RandomId();
@@ -42,12 +45,13 @@ internal static class PersistenceStartup
                 .ConfigureAwait(false);
 
             var replacesContent = erases || import is not null || (!isCurrent && found is not null);
-            if (replacesContent) memory = import?.Memory ?? new MemoryEngine();
+            if (memory is null || replacesContent) memory = import?.Memory ?? new MemoryEngine();
             engine = new AkkaPersistenceEngine(options, folderLock, system, journal, memory, snapshotBytes);
             if (replacesContent) await engine.Snapshot().ConfigureAwait(false);
             if (marker is null) new EngineMarker(options.PersistenceId, journal.Header.JournalId).Write(options.Folder);
             if (!isCurrent) await engine.SetAttached(true).ConfigureAwait(false);
             if (import is not null) report?.Invoke(DescribeImport(options, import));
+            system.OnStarted();
             return engine;
         }
         catch (Exception fault)
@@ -55,9 +59,12 @@ internal static class PersistenceStartup
             if (engine is not null) engine.Dispose();
             else system?.Dispose();
             folderLock.Dispose();
-            if (fault is not (JournalException or IOException or UnauthorizedAccessException)) throw;
+            var reason = fault.GetBaseException() is OutOfMemoryException
+                ? $"It does not fit in this process's {options.Memory.HeapBytes >> 20} MiB heap. {MemoryBudget.Remedy}."
+                : fault is JournalException or IOException or UnauthorizedAccessException ? fault.Message : null;
+            if (reason is null) throw;
             throw new StorageOpenException(
-                $"The akka-persistence store {options.PersistenceId} cannot be opened. {fault.Message}", fault);
+                $"The akka-persistence store {options.PersistenceId} cannot be opened. {reason}", fault);
         }
     }
 
@@ -72,17 +79,16 @@ internal static class PersistenceStartup
             using (var engine = await Open(options).ConfigureAwait(false))
             {
                 records = engine.Counts().Records;
-                using var export = engine.Export(CancellationToken.None);
-                using (var copy = SqliteEngine.Open(new SqliteOptions { Folder = export.Folder }))
-                {
-                    if (copy.Counts() != engine.Counts())
-                        throw new StoreFailedException(
-                            $"The copy has {copy.Counts().Records} records instead of {records}.");
-                }
+                using var export = engine.ExportVerified();
+                var path = Path.Combine(options.Folder, SqliteEngine.FileName);
+                EngineMarker.DeleteLogs(path);
 
                 // Otherwise a node that later lost its directory would resume from this outdated journal.
                 await engine.SetAttached(false).ConfigureAwait(false);
-                File.Move(export.Database, Path.Combine(options.Folder, SqliteEngine.FileName), overwrite: true);
+                File.Move(export.Database, path, overwrite: true);
+
+                // Until the rename is durable, a power failure can bring back the marker, which needs the journal.
+                DiskSync.Directory(options.Folder);
             }
 
             foreach (var name in (string[])[SqliteFile.JournalName, SqliteFile.SnapshotsName])
@@ -101,18 +107,17 @@ internal static class PersistenceStartup
         }
     }
 
-    private static async Task<(MemoryEngine Memory, JournalHeader? Found, long SnapshotBytes)> Recover(
-        PersistenceSystem system, Journal journal, PersistenceOptions options)
+    private static async Task<(JournalHeader? Found, long SnapshotBytes)> Recover(
+        PersistenceSystem system, Journal journal, MemoryEngine? memory, PersistenceOptions options)
     {
-        var (memory, storage) = (new MemoryEngine(), new SnapshotStorage(system, options.PersistenceId));
-        // A plugin that cannot connect makes the actor's recovery time out without a cause; a request reports it.
-        await journal.Highest().ConfigureAwait(false);
+        await system.EnsureSchema().ConfigureAwait(false);
+        var storage = new SnapshotStorage(system, options.PersistenceId);
         var (manifest, at) = await storage.LoadManifest().ConfigureAwait(false);
-        for (var index = 0; index < manifest?.Parts; index++)
+        for (var index = 0; memory is not null && index < manifest?.Parts; index++)
             memory.Apply(ChangeCodec.Read((await storage.LoadPart(at, index).ConfigureAwait(false)).Span), undo: null);
         var replay = new Replay(memory, at, manifest?.Header, journal.Segments);
         await journal.Recover(replay).ConfigureAwait(false);
-        return (memory, replay.Header, manifest?.Bytes ?? 0);
+        return (replay.Header, manifest?.Bytes ?? 0);
     }
 
     // Returns true if the journal's content is this node's current data, and false if it may be replaced.

@@ -1,3 +1,5 @@
+using System.Data.Common;
+using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -6,6 +8,8 @@ using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Sql;
 using Akka.Persistence.Sql.Config;
+using LinqToDB;
+using Microsoft.Data.Sqlite;
 
 namespace Dynamo.Storage;
 
@@ -49,21 +53,25 @@ internal sealed class PersistenceSystem : IDisposable
         """;
 
     private readonly List<SqliteFile> _files = [];
+    private readonly List<Action<Config>> _schemas = [];
     private readonly TimeSpan _timeout;
-    private volatile Exception? _lastLogged;
+    private readonly StartupWatchdog _watchdog;
+    private volatile Exception? _lastError;
+    private volatile bool _isStarting = true;
 
     /// <summary>Starts the actor system and the plugins.</summary>
     /// <exception cref="JournalException">The configuration cannot be used.</exception>
     public PersistenceSystem(PersistenceOptions options)
     {
         _timeout = options.ResponseTimeout;
+        _watchdog = new StartupWatchdog(options);
         try
         {
             var connections = new MultiDataOptionsSetup();
             var config = Configure(options, connections);
             System = ActorSystem.Create(
                 "dynamo-store", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), connections));
-            Action<Exception> remember = cause => _lastLogged = cause;
+            Action<Exception> remember = cause => _lastError = cause;
             System.EventStream.Subscribe(
                 System.ActorOf(Props.Create(() => new ErrorListener(remember))), typeof(LogEvent));
             var persistence = Persistence.Instance.Apply(System);
@@ -86,6 +94,73 @@ internal sealed class PersistenceSystem : IDisposable
     /// <summary>The size of the SQLite files in bytes; 0 when a database server stores the data.</summary>
     public long DiskBytes => _files.Sum(static file => DiskSpace.UsedBy(file.Path));
 
+    /// <summary>Creates the tables that are missing, waiting for a database server that is not available yet.</summary>
+    /// <exception cref="JournalException">The database cannot be reached or used.</exception>
+    public async Task EnsureSchema()
+    {
+        const string Operation = "The database cannot be opened";
+        using var abandoned = new CancellationTokenSource();
+        var cancel = abandoned.Token;
+        try
+        {
+            await WaitFor(Task.Run(Retry), Operation).ConfigureAwait(false);
+            _lastError = null;
+        }
+        finally
+        {
+            await abandoned.CancelAsync().ConfigureAwait(false);
+        }
+
+        async Task<bool> Retry()
+        {
+            while (true)
+            {
+                try
+                {
+                    foreach (var ensure in _schemas) ensure(System.Settings.Config);
+                    return true;
+                }
+                catch (Exception fault)
+                    when (fault is (DbException and not SqliteException) or SocketException or TimeoutException)
+                {
+                    // The server may be starting, or another node may be creating the same table.
+                    _lastError = fault;
+                    await Task.Delay(_watchdog.PollInterval, cancel).ConfigureAwait(false);
+                }
+                catch (Exception fault)
+                {
+                    throw JournalException.Of(Operation, fault);
+                }
+            }
+        }
+    }
+
+    /// <summary>Ends the startup. From now on, the response timeout is not extended.</summary>
+    public void OnStarted() => _isStarting = false;
+
+    /// <summary>Returns the result of a task that depends on a plugin or its database.</summary>
+    /// <param name="response">The task.</param>
+    /// <param name="operation">The start of the error message.</param>
+    /// <exception cref="JournalException">It timed out.</exception>
+    public async Task<T> WaitFor<T>(Task<T> response, string operation)
+    {
+        try
+        {
+            return await (_isStarting ? _watchdog.WaitFor(response) : response.WaitAsync(_timeout)).ConfigureAwait(false);
+        }
+        catch (TimeoutException timeout)
+        {
+            // A plugin that cannot initialize only logs why, and stashes all requests while it retries.
+            var failure = $"{operation} within {_timeout.TotalSeconds:0} s";
+            throw _lastError is { } cause
+                ? JournalException.Of(failure, cause)
+                : new JournalException(
+                    $"{failure}: the database did not respond. Check that it is reachable, that no other session has "
+                    + "locked its tables, and that neither it nor this host is overloaded.",
+                    timeout);
+        }
+    }
+
     /// <summary>Sends a request and returns the first response.</summary>
     /// <param name="target">A plugin or the persistent actor.</param>
     /// <param name="operation">The start of the error message.</param>
@@ -94,14 +169,17 @@ internal sealed class PersistenceSystem : IDisposable
     public async Task<object> Ask(IActorRef target, string operation, Func<IActorRef, object> request)
     {
         object response;
+        using var abandoned = new CancellationTokenSource();
         try
         {
-            response = await target.Ask<object>(request, _timeout, CancellationToken.None).ConfigureAwait(false);
+            var asked = target.Ask<object>(request, Timeout.InfiniteTimeSpan, abandoned.Token);
+            response = await WaitFor(asked, operation).ConfigureAwait(false);
         }
-        catch (AskTimeoutException timeout)
+        catch (JournalException)
         {
-            // A plugin that cannot initialize only logs why, and stashes all requests while it retries.
-            throw JournalException.Of($"{operation} within {_timeout.TotalSeconds:0} s", _lastLogged ?? timeout);
+            // Removes the temporary actor that waits for the response.
+            await abandoned.CancelAsync().ConfigureAwait(false);
+            throw;
         }
 
         var cause = response switch
@@ -114,7 +192,7 @@ internal sealed class PersistenceSystem : IDisposable
             DeleteSnapshotsFailure failed => failed.Cause,
             _ => null,
         };
-        _lastLogged = null;
+        _lastError = null;
         return cause is null ? response : throw JournalException.Of(operation, cause);
     }
 
@@ -156,10 +234,19 @@ internal sealed class PersistenceSystem : IDisposable
         {
             var (provider, connection) =
                 database ?? (SqliteFile.Provider, SqliteFile.ConnectionTo(options.Folder, defaultFile));
+            var dataOptions = new DataOptions().UseConnectionString(provider, connection);
             if (provider.StartsWith("SQLite", StringComparison.OrdinalIgnoreCase))
             {
                 _files.Add(new SqliteFile(connection, options.Storage));
-                connections.AddDataOptions(plugin, _files[^1].DataOptions);
+                dataOptions = _files[^1].DataOptions;
+                connections.AddDataOptions(plugin, dataOptions);
+            }
+
+            if (user.GetBoolean($"{plugin}.auto-initialize", true) && SqlSchema.Of(provider, dataOptions) is { } schema)
+            {
+                Action<Config> ensure = plugin == SqlJournal ? schema.EnsureJournal : schema.EnsureSnapshots;
+                _schemas.Add(root => ensure(root.GetConfig(plugin)));
+                config = config.WithFallback(Setting($"{plugin}.auto-initialize", "false"));
             }
 
             config = config.WithFallback(Setting($"{plugin}.provider-name", provider))

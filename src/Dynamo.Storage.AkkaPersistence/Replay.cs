@@ -5,11 +5,11 @@ namespace Dynamo.Storage;
 /// An event is held back until its successor shows whether it was acknowledged. The last event is always applied:
 /// its writer may have acknowledged it just before stopping.
 /// </remarks>
-/// <param name="memory">The state, already filled from the snapshot.</param>
+/// <param name="memory">The state, already filled from the snapshot; null to check the events without applying them.</param>
 /// <param name="snapshotAt">The snapshot's sequence number; 0 if there is none.</param>
 /// <param name="header">The snapshot's header; null if there is none.</param>
 /// <param name="segments">Receives the size of every event.</param>
-internal sealed class Replay(MemoryEngine memory, long snapshotAt, JournalHeader? header, JournalSegments segments)
+internal sealed class Replay(MemoryEngine? memory, long snapshotAt, JournalHeader? header, JournalSegments segments)
 {
     private (long SequenceNr, WriteBatch Batch)? _held;
 
@@ -21,13 +21,6 @@ internal sealed class Replay(MemoryEngine memory, long snapshotAt, JournalHeader
 
     /// <summary>The header of the last applied event; null for an empty journal.</summary>
     public JournalHeader? Header { get; private set; } = header;
-
-    /// <summary>Checks that recovery starts from the snapshot whose parts were loaded.</summary>
-    public void OnSnapshot(long sequenceNr)
-    {
-        if (sequenceNr != SnapshotAt)
-            throw new JournalException($"Snapshot {SnapshotAt} was replaced by {sequenceNr} during recovery.");
-    }
 
     /// <summary>Takes the next event.</summary>
     /// <exception cref="JournalException">Events are missing, or two writers' events are interleaved.</exception>
@@ -56,8 +49,10 @@ internal sealed class Replay(MemoryEngine memory, long snapshotAt, JournalHeader
     private void ApplyHeld()
     {
         if (_held is not var (sequenceNr, batch)) return;
-        memory.Apply(ChangeCodec.Read(batch.Changes.Span), undo: null);
-        (Applied, Header, _held) = (sequenceNr, batch.Header, null);
+        memory?.Apply(ChangeCodec.Read(batch.Changes.Span), undo: null);
+        Applied = sequenceNr;
+        Header = batch.Header;
+        _held = null;
     }
 }
 

@@ -77,12 +77,12 @@ internal sealed class Snapshots(
         for (; _uncommitted.TryPeek(out var part); _uncommitted.Pop())
             await storage.DeletePart(part.At, part.Index).ConfigureAwait(false);
 
-        var failures = queue.Failures;
-        var (at, journalBytes) = await Begin(failures).ConfigureAwait(false);
+        var rollbacks = queue.Rollbacks;
+        var (at, journalBytes) = await Begin(rollbacks).ConfigureAwait(false);
         var (parts, bytes) = (0, 0L);
         foreach (var part in Parts())
         {
-            await queue.WhenDurable(failures).ConfigureAwait(false);
+            await queue.WhenDurable(rollbacks).ConfigureAwait(false);
             _uncommitted.Push((at, parts));
             await storage.SavePart(at, parts, part).ConfigureAwait(false);
             if (verifies && !(await storage.LoadPart(at, parts).ConfigureAwait(false)).Span.SequenceEqual(part))
@@ -91,20 +91,24 @@ internal sealed class Snapshots(
         }
 
         // Rows that the scan did not find may have been removed by writes that are still queued.
-        await queue.WhenDurable(failures).ConfigureAwait(false);
+        await queue.WhenDurable(rollbacks).ConfigureAwait(false);
         // Even if saving the manifest fails, it may have been stored, so from here on the parts must stay.
         _uncommitted.Clear();
-        await storage.SaveManifest(at, new SnapshotManifest(journal.Header, parts, bytes)).ConfigureAwait(false);
-        (_lastBytes, _journalBytesCovered) = (bytes, journalBytes);
+        var manifest = new SnapshotManifest(journal.Header, parts, bytes);
+        await storage.SaveManifest(at, manifest).ConfigureAwait(false);
+        if (verifies && await storage.LoadManifest().ConfigureAwait(false) != (manifest, at))
+            throw new JournalException($"The manifest of snapshot {at} differs from what was saved.");
+        _lastBytes = bytes;
+        _journalBytesCovered = journalBytes;
         journal.Release(at);
         await storage.DeleteBefore(at, parts).ConfigureAwait(false);
     }
 
     // Each attempt appends an event of its own, so that the parts of two attempts never share a sequence number.
-    private Task<(long At, long JournalBytes)> Begin(long failures)
+    private Task<(long At, long JournalBytes)> Begin(long rollbacks)
     {
         var begun = new TaskCompletionSource<(long, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        queue.EnqueueBarrier(failures, forcesEvent: true, result =>
+        queue.EnqueueBarrier(rollbacks, forcesEvent: true, result =>
         {
             if (result.Error is { } error) begun.SetException(new JournalException(error));
             else begun.SetResult((journal.Acknowledged, journal.Segments.Bytes));

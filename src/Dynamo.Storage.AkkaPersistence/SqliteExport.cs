@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Dynamo.Core;
-using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -15,6 +14,10 @@ internal sealed class SqliteExport : IStoreExport
 
     public string Database => Path.Combine(Folder, SqliteEngine.FileName);
 
+    // Without a redo log, the database file holds everything once it is checkpointed. Verify syncs it.
+    private SqliteOptions Options =>
+        new() { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0, RedoLogBytes = 0 };
+
     /// <summary>Writes a point-in-time copy of the durable state while writes continue.</summary>
     /// <remarks>
     /// The scan is not atomic, so the writes that arrive during it are applied to the copy as well.
@@ -27,18 +30,35 @@ internal sealed class SqliteExport : IStoreExport
         try
         {
             export.Fill(memory, queue, cancel);
-            var options = new SqliteOptions { Folder = export.Folder };
-            using (var copy = new Connection(export.Database, options, readOnly: false))
+            using (var copy = new Connection(export.Database, export.Options, readOnly: false))
                 copy.Execute($"UPDATE tally SET opened = {openings}");
-            DiskSync.File(export.Database);
+            FinishedDatabase.Checkpoint(export.Database);
             return export;
         }
         catch (Exception fault)
         {
             export.Dispose();
             if (fault is OperationCanceledException) throw;
-            throw new StoreFailedException($"The store cannot be exported to {export.Folder}: {fault.Message}", fault);
+            var reason = fault is SqliteFailure failure ? failure.Describe(export.Database) : fault.Message;
+            throw new StoreFailedException($"The store cannot be exported to {export.Folder}: {reason}", fault);
         }
+    }
+
+    /// <summary>Compares the database file with the store that it was exported from, and syncs it.</summary>
+    /// <exception cref="StoreFailedException">It differs.</exception>
+    /// <exception cref="StorageOpenException">It cannot be opened.</exception>
+    /// <exception cref="IOException">It is incomplete or damaged, or cannot be synced.</exception>
+    public void Verify(MemoryEngine source)
+    {
+        using (var copy = SqliteEngine.Open(Options))
+        {
+            if (copy.Counts() != source.Counts() || FingerprintOf(copy) != FingerprintOf(source)
+                || !source.MetadataAndLeases().All(change => Contains(copy, change)))
+                throw new StoreFailedException($"The copy in {Folder} differs from the store.");
+        }
+
+        // Opening the copy was a write, too.
+        FinishedDatabase.VerifyAndSync(Database);
     }
 
     /// <summary>Deletes the exports that a killed process left in a data directory.</summary>
@@ -64,11 +84,9 @@ internal sealed class SqliteExport : IStoreExport
 
     private void Fill(MemoryEngine memory, WriteQueue queue, CancellationToken cancel)
     {
-        // The finished file is synced once.
-        using var target =
-            SqliteEngine.Open(new SqliteOptions { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0 });
+        using var target = SqliteEngine.Open(Options);
         var concurrent = new ConcurrentQueue<IReadOnlyList<StoreChange>>();
-        var failures = queue.Failures;
+        var rollbacks = queue.Rollbacks;
         queue.Applied += concurrent.Enqueue;
         try
         {
@@ -80,7 +98,7 @@ internal sealed class SqliteExport : IStoreExport
             }
 
             // Passing through the queue's lock guarantees that every write that the scan saw has been recorded.
-            queue.WhenDurable(failures).GetAwaiter().GetResult();
+            queue.WhenDurable(rollbacks).GetAwaiter().GetResult();
         }
         finally
         {
@@ -88,8 +106,32 @@ internal sealed class SqliteExport : IStoreExport
         }
 
         Store(target, Drain(concurrent));
-        queue.WhenDurable(failures).GetAwaiter().GetResult();
+        queue.WhenDurable(rollbacks).GetAwaiter().GetResult();
     }
+
+    // A sum, because engines may enumerate their rows in different orders.
+    private static long FingerprintOf(INodeStore store)
+    {
+        var encoded = new WireWriter();
+        var sum = 0L;
+        foreach (var change in StoreContents.RecordsAndHints(store).SelectMany(static page => page))
+        {
+            encoded.Clear();
+            ChangeCodec.Write(encoded, change);
+            var checksum = new Checksum();
+            checksum.Add(encoded.Written);
+            sum = unchecked(sum + checksum.Value);
+        }
+
+        return sum;
+    }
+
+    private static bool Contains(SqliteEngine copy, StoreChange change) => change switch
+    {
+        StoreChange.PutCell put => copy.Cell(put.Name) is { } bytes && bytes.Span.SequenceEqual(put.Bytes.Span),
+        StoreChange.PutLease put => copy.Lease(put.Partition) == put.Lease,
+        _ => false,
+    };
 
     private static List<StoreChange> Drain(ConcurrentQueue<IReadOnlyList<StoreChange>> writes)
     {

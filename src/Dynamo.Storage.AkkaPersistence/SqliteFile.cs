@@ -33,6 +33,8 @@ internal sealed class SqliteFile : IDisposable
                 $"The node reserves the file {Path}. Choose another name in the connection string.");
 
         PrivateFiles.TryCreateEmpty(Path);
+        // An import deletes its source, so a power failure must not remove this file's name.
+        DiskSync.ParentOf(Path);
         _connectionString = connectionString;
         _pragmas = $"""
             PRAGMA busy_timeout = {(int)options.LockTimeout.TotalMilliseconds};

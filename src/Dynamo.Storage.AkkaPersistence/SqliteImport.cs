@@ -9,15 +9,23 @@ namespace Dynamo.Storage;
 internal sealed record SqliteImport(MemoryEngine Memory, ulong Openings, long Corrupt)
 {
     /// <summary>Reads the SQLite store of a data directory.</summary>
-    /// <exception cref="StorageOpenException">It cannot be read.</exception>
-    public static SqliteImport Read(SqliteOptions options)
+    /// <exception cref="StorageOpenException">It cannot be read, or does not fit in the budget.</exception>
+    public static SqliteImport Read(SqliteOptions options, MemoryBudget budget)
     {
         var path = Path.Combine(options.Folder, SqliteEngine.FileName);
         try
         {
             using var source = SqliteEngine.Open(options with { Buffer = null, RowCacheBytes = 0, Migrates = false });
             var memory = new MemoryEngine();
-            foreach (var page in StoreContents.RecordsAndHints(source)) memory.Apply(page, undo: null);
+            foreach (var page in StoreContents.RecordsAndHints(source))
+            {
+                memory.Apply(page, undo: null);
+                if (memory.EstimatedBytes > budget.MaxRowBytes)
+                    throw new StorageOpenException(
+                        $"The store {path} does not fit in memory: the akka-persistence engine may use {budget} for "
+                        + $"data. {MemoryBudget.Remedy}, or keep the sqlite engine. The store is unchanged.");
+            }
+
             memory.Apply(MetadataAndLeases(source, path, options), undo: null);
             var openings = source.NextHintStamp() >> AkkaPersistenceEngine.StampCountBits;
             return new SqliteImport(memory, openings, source.Counts().Records - memory.RecordCounts.Records);

@@ -12,6 +12,9 @@ internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<W
     /// <summary>The reason it was rejected, or null. It stays in the queue so that results keep their order.</summary>
     public string? Rejection { get; init; }
 
+    /// <summary>True if its rejection counts as a failed transaction.</summary>
+    public bool FailsTransaction { get; init; }
+
     /// <summary>True if it needs an event even though it has no changes.</summary>
     public bool ForcesEvent { get; init; }
 
@@ -26,18 +29,19 @@ internal sealed record PendingWrite(IReadOnlyList<StoreChange> Changes, Action<W
 /// <remarks>
 /// Thread-safe. One consumer calls <see cref="Take"/>, then <see cref="Commit"/> or <see cref="RollBack"/>.
 /// </remarks>
-internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
+internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits, MemoryBudget budget)
 {
-    // A larger event would noticeably delay the small writes behind it.
-    private const long MaxEventBytes = 4 << 20;
-
     private readonly Lock _lock = new();
     private readonly Queue<PendingWrite> _waiting = new();
     private readonly Dictionary<(PartitionId, Key), int> _pendingRecords = [];
     private readonly WriteFailures _failures = new(limits.BarrierFailureWindow);
+    private readonly MemoryLimit _memoryLimit = new(memory, budget);
     private (long Records, long Tombstones) _durable = memory.RecordCounts;
     private TaskCompletionSource? _wakeUp;
-    private long _waitingBytes;
+    private long _waitingBytes, _rollbacks;
+
+    // The rejection of a queued write that did not fit in memory, until it is counted as a failure.
+    private string? _pendingFailure;
     private int _backlog;
     private volatile bool _isClosed;
 
@@ -49,6 +53,18 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
 
     /// <inheritdoc cref="INodeStore.FailedTransactions"/>
     public long Failures => _failures.Count;
+
+    /// <summary>The number of failures that undid visible writes. Only these invalidate a scan of the store.</summary>
+    public long Rollbacks => Volatile.Read(ref _rollbacks);
+
+    /// <summary>The error message while the store's memory is full, or null.</summary>
+    public string? Error
+    {
+        get
+        {
+            lock (_lock) return _memoryLimit.Error;
+        }
+    }
 
     /// <summary>True once <see cref="Close"/> has been called.</summary>
     public bool IsClosed => _isClosed;
@@ -62,6 +78,8 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
         }
     }
 
+    private string Overloaded => $"The store is overloaded: {_backlog} writes of {_waitingBytes} bytes are waiting.";
+
     /// <inheritdoc cref="INodeStore.Read"/>
     public StoreRead Read(PartitionId partition, Key key)
     {
@@ -72,13 +90,23 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
     public void Enqueue(IReadOnlyList<StoreChange> changes, Action<WriteResult> done, long? asOf)
     {
         var bytes = QueuedWrite.SizeOf(changes);
-        Add(done, () => Rejection(changes.Count == 0, bytes, asOf) is { } rejection
-            ? new PendingWrite([], done) { Rejection = rejection }
-            : Apply(changes, bytes, done));
+        Add(done, () =>
+        {
+            if (Rejection(changes.Count == 0, bytes, asOf) is { } rejection)
+                return new PendingWrite([], done) { Rejection = rejection };
+
+            // As on a full disk, this fails a transaction: other nodes may already have the write, and later writes
+            // may depend on it. Callers assume that no write is pending when the failure count changes. So the count
+            // changes once the earlier writes are durable, and later ones are rejected until then.
+            _pendingFailure = changes.Count == 0 ? null : CheckWaitingBytes(bytes) ?? _memoryLimit.Check(changes);
+            return _pendingFailure is null
+                ? Apply(changes, bytes, done)
+                : new PendingWrite([], done) { Rejection = _pendingFailure, FailsTransaction = true };
+        });
     }
 
-    /// <summary>Queues a barrier for the engine's own reads, which fails exactly if a write has failed since.</summary>
-    /// <param name="asOf"><see cref="Failures"/> before the reads.</param>
+    /// <summary>Queues a barrier for the engine's own reads, which fails exactly if a write was undone since.</summary>
+    /// <param name="asOf"><see cref="Rollbacks"/> before the reads.</param>
     /// <param name="forcesEvent">True to append an event even if no write is waiting.</param>
     /// <param name="done">Receives the result.</param>
     public void EnqueueBarrier(long asOf, bool forcesEvent, Action<WriteResult> done) => Add(
@@ -86,12 +114,12 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
         () => new PendingWrite([], done)
         {
             ForcesEvent = forcesEvent,
-            Rejection = asOf == _failures.Count ? null : _failures.LastError,
+            Rejection = asOf == _rollbacks ? null : _failures.LastError,
         });
 
     /// <summary>Completes when every write queued so far is durable.</summary>
-    /// <param name="asOf"><see cref="Failures"/> before the reads that must be durable.</param>
-    /// <exception cref="JournalException">A write has failed since, or the store is closed.</exception>
+    /// <param name="asOf"><see cref="Rollbacks"/> before the reads that must be durable.</param>
+    /// <exception cref="JournalException">A write was undone since, or the store is closed.</exception>
     public async Task WhenDurable(long asOf)
     {
         var result = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -108,7 +136,7 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
     {
         lock (_lock)
         {
-            for (var bytes = 0L; batch.Count < limits.MaxBatch && bytes < MaxEventBytes && _waiting.Count > 0;)
+            for (var bytes = 0L; batch.Count < limits.MaxBatch && bytes < budget.EventBytes && _waiting.Count > 0;)
             {
                 batch.Add(Dequeue());
                 bytes += batch[^1].Bytes;
@@ -129,6 +157,9 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
             {
                 foreach (var change in write.Changes) CountPending(change, -1);
                 _durable = write.RecordCounts ?? _durable;
+                if (!write.FailsTransaction) continue;
+                _pendingFailure = null;
+                _failures.Record(write.Rejection!);
             }
         }
     }
@@ -143,8 +174,10 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
             while (_waiting.Count > 0) batch.Add(Dequeue());
             memory.Revert([.. batch.SelectMany(static write => write.Undo)]);
             _pendingRecords.Clear();
-            // Last, so that a reader that sees the new count sees none of the failed writes.
+            _pendingFailure = null;
+            // Last, so that a reader that sees a new count sees none of the failed writes.
             _failures.Record(failure);
+            Volatile.Write(ref _rollbacks, _rollbacks + 1);
         }
     }
 
@@ -199,11 +232,14 @@ internal sealed class WriteQueue(MemoryEngine memory, SqliteOptions limits)
 
     private string? Rejection(bool isBarrier, long bytes, long? asOf)
     {
-        if (_failures.CheckNoneSince(asOf) is { } error) return error;
+        if ((_pendingFailure ?? _failures.CheckNoneSince(asOf)) is { } error) return error;
         if (_backlog >= limits.MaxQueued || (_waitingBytes > 0 && _waitingBytes + bytes > limits.MaxQueuedBytes))
-            return $"The store is overloaded: {_backlog} writes of {_waitingBytes} bytes are waiting.";
+            return Overloaded;
         return isBarrier ? _failures.CheckBarrier() : null;
     }
+
+    private string? CheckWaitingBytes(long bytes) =>
+        _waitingBytes > 0 && _waitingBytes + bytes > budget.QueuedBytes ? Overloaded : null;
 
     private void CountPending(StoreChange change, int delta)
     {

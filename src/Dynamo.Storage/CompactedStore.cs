@@ -60,6 +60,6 @@ public static class CompactedStore
         }
 
         if (File.Exists(path + "-wal")) throw new StorageOpenException($"{path} is open in another program.");
-        DiskSync.File(draft);
+        FinishedDatabase.VerifyAndSync(draft);
     }
 }

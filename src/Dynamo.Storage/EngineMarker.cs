@@ -60,8 +60,15 @@ internal sealed record EngineMarker(string PersistenceId, ulong JournalId)
             path,
             $"{FirstLine}\n{IdKey}{PersistenceId}\n{JournalKey}{JournalId:x16}\n"
             + "# This node's data is in an Akka.Persistence journal.\n");
-        // A leftover log would be applied to the database of a later conversion.
-        File.Delete(path + "-wal");
-        File.Delete(path + "-shm");
+        // The rename is durable by now, so the database that these logs belong to cannot return.
+        DeleteLogs(path);
+    }
+
+    /// <summary>Deletes the logs of the database that a marker has replaced, so that none is applied to a later one.</summary>
+    /// <exception cref="IOException">A file cannot be deleted.</exception>
+    public static void DeleteLogs(string path)
+    {
+        foreach (var log in (string[])[path + "-wal", path + "-shm", .. RedoFile.PathsOf(path)]) File.Delete(log);
+        DiskSync.ParentOf(path);
     }
 }

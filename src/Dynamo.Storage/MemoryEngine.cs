@@ -243,12 +243,14 @@ public sealed partial class MemoryEngine : IStorageEngine
                 break;
             case StoreChange.PutHint { Hint: var hint }:
                 if (!_hints.TryGetValue(hint.Owner, out var hints)) _hints.Add(hint.Owner, hints = new SortedKeyTable<Hint>());
+                _estimatedBytes += EstimateOf(hint) - EstimateOf(hints.TryGet(hint.Key, out var replaced) ? replaced : null);
                 hints.Put(hint.Key, hint);
                 Volatile.Write(ref _hintOwners, _hints.Count);
                 break;
             case StoreChange.RemoveHint remove:
                 if (!_hints.TryGetValue(remove.Owner, out var waiting) || !waiting.TryGet(remove.Key, out var old) || old.Stamp != remove.Stamp) break;
                 waiting.Remove(remove.Key);
+                _estimatedBytes -= EstimateOf(old);
                 if (waiting.Count == 0) _hints.Remove(remove.Owner);
                 Volatile.Write(ref _hintOwners, _hints.Count);
                 break;
@@ -272,6 +274,7 @@ public sealed partial class MemoryEngine : IStorageEngine
     {
         if (row is null) return;
         _recordCount += sign;
+        _estimatedBytes += sign * EstimateOf(key, row.Length, row.Terms());
         if (row.IsDeleted) _tombstones += sign;
         rows.Size += new PartitionSize(sign, sign * (key.BucketUtf8.Length + key.Name.Length + row.Length));
     }

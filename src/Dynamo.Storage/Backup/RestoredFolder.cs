@@ -54,17 +54,21 @@ public static class RestoredFolder
                 // A copy has the mode of its source.
                 File.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
                 PrivateFiles.TryRestrict(Path.Combine(staging, file.Name));
+                DiskSync.File(Path.Combine(staging, file.Name));
             }
 
             if (!wholeCluster)
             {
+                DiskSync.Directory(staging);
                 Directory.Move(staging, target);
+                DiskSync.Directory(data);
                 return manifest;
             }
 
             BackupStore.ConvertToStore(Path.Combine(staging, SqliteEngine.FileName));
             foreach (var file in manifest.Files.OrderBy(static f => f.Name == SqliteEngine.FileName))
                 File.Move(Path.Combine(staging, file.Name), Path.Combine(data, file.Name), overwrite: true);
+            DiskSync.Directory(data);
             Directory.Delete(staging, recursive: true);
             return manifest;
         }

@@ -51,8 +51,11 @@ internal sealed class StagedBackup(string target)
     /// <summary>Moves the staged files into the target directory.</summary>
     public void Finish()
     {
+        DiskSync.File(Path.Combine(Folder, SqliteEngine.FileName));
         foreach (var name in Files) File.Move(Path.Combine(Folder, name), Path.Combine(target, name));
         Directory.Delete(Folder);
+        DiskSync.Directory(target);
+        if (_isNew) DiskSync.ParentOf(target);
     }
 
     /// <summary>Removes the staged files. The next backup removes any that cannot be deleted now.</summary>

@@ -46,6 +46,7 @@ internal sealed class StagedNodeBackup : IDisposable
     {
         var (current, old) = (Path.Combine(folder, node), Path.Combine(folder, OldName, node));
         if (!Directory.Exists(old)) return current;
+        DiskSync.Directory(folder);
         if (Directory.Exists(current)) Directory.Delete(old, recursive: true);
         else Directory.Move(old, current);
         return current;
@@ -69,6 +70,7 @@ internal sealed class StagedNodeBackup : IDisposable
     public BackupManifest Finish(long bytes, BackupMark mark, string runtime)
     {
         _store.SetLength(bytes);
+        DiskSync.File(_store);
         Dispose();
         var manifest = BackupManifest.Of(_staging, mark, runtime, Check(_store.Name, mark));
         manifest.Save(_staging);
@@ -81,6 +83,8 @@ internal sealed class StagedNodeBackup : IDisposable
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(_old)!);
         if (Directory.Exists(_current)) Directory.Move(_current, _old);
         Directory.Move(_staging, _current);
+        // The previous backup is deleted only once a power failure can no longer undo the rename.
+        DiskSync.ParentOf(_current);
         if (Directory.Exists(_old)) Directory.Delete(_old, recursive: true);
         RemoveParentIfEmpty(_old);
         RemoveParentIfEmpty(_staging);
