@@ -102,6 +102,9 @@ internal static class ObjectRequests
     {
         var error = RiakNames.Key(node, request.Type, request.Bucket, request.Key, out var key);
         if (error is not null) return Reply.Error(error);
+        // Taking it for a missing one would delete whatever the key holds.
+        if (request is { HasVclock: true, Vclock.IsEmpty: true })
+            return Reply.Error("The vclock is empty; nothing was deleted. Send the vclock of a get, or omit the field.");
         if (IsZeroTimeout(request.HasTimeout, request.Timeout)) return Reply.Error("timeout");
         var bucket = node.Properties(key.Bucket);
         var quorums = new RiakQuorums(bucket, request.NVal);

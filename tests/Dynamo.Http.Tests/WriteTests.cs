@@ -187,7 +187,7 @@ public sealed class WriteTests
     [InlineData("v", "If-None-Match: \"x\"", 204, 2)]
     [InlineData("v", "If-Unmodified-Since: Thu, 01 Jan 2015 00:00:00 GMT", 412, 1)]
     [InlineData("v", "If-Unmodified-Since: Fri, 01 Jan 2100 00:00:00 GMT", 204, 2)]
-    [InlineData("v", "If-Unmodified-Since: not a date", 204, 2)]
+    [InlineData("v", "If-Unmodified-Since: not a date", 400, 1)]
     [InlineData("v", "If-Modified-Since: Fri, 01 Jan 2100 00:00:00 GMT", 204, 2)]
     public async Task A_put_honours_conditional_headers(string? before, string condition, int status, int siblings)
     {

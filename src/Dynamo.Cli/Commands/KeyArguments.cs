@@ -27,9 +27,17 @@ internal static class KeyArguments
     };
 
     /// <summary>Returns the context given directly or in a file; null if neither was given.</summary>
-    public static string? ReadContext(ParseResult parse, Option<string?> context, Option<FileInfo?> file)
+    public static string? ReadContext(
+        ParseResult parse, Option<string?> context, Option<FileInfo?> file, bool mayBeEmpty = false)
     {
-        if (parse.GetValue(context) is { } given) return Files.Trim(given);
+        // Without a context, a delete or a removal applies to whatever the key holds. Older nodes take "" for none.
+        if (parse.GetValue(context) is { } given)
+        {
+            return mayBeEmpty || Files.Trim(given).Length > 0
+                ? Files.Trim(given)
+                : throw new CommandFailure(ExitCode.Usage, $"{context.Name} is empty. Nothing was sent.");
+        }
+
         if (parse.GetValue(file) is not { } path) return null;
         return Files.Trim(Files.ReadText(path)) is { Length: > 0 } read
             ? read

@@ -93,7 +93,7 @@ internal static class PutCommand
                     .ToDictionary(static field => field.Key, IReadOnlyList<string> (field) => [.. field]),
             };
             string[] extra = parse.GetValue(returnBody) ? ["returnbody=true"] : [];
-            var given = KeyArguments.ReadContext(parse, context, contextFile);
+            var given = KeyArguments.ReadContext(parse, context, contextFile, mayBeEmpty: true);
             var mode = await conditions.ModeFor(parse, node, b, given, cancel);
             var response = await node.Put(b, k, options.Query(parse, extra), given, stored, cancel, parse.GetValue(ttl), mode);
             if (session.WantsJson(parse)) session.Terminal.Json(ValueOutput.Document(b, k, response));

@@ -47,7 +47,7 @@ internal sealed class WriteConditions
         var condition = Array.Find([_ifAbsent, _ifUnchanged], parse.GetValue);
         if (await IsConsistent(node, bucket, mustKnow: condition is not null, cancel))
         {
-            // A node would take an empty context as none, and delete unconditionally.
+            // A node would take an empty context for a create, which --if-absent requests explicitly.
             return context is "" ? throw new CommandFailure(ExitCode.Usage, "The context is empty. Nothing was sent.")
                 : condition == _ifAbsent ? WriteMode.IfAbsent : WriteMode.Consistent;
         }

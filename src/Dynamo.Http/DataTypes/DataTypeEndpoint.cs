@@ -110,16 +110,23 @@ internal static class DataTypeEndpoint
     private static (DynamoError? Error, ReadOnlyMemory<byte> Context) ReadContext(HttpRequestContext ctx, byte[] body)
     {
         var error = WriteEndpoints.ReadContext(ctx.Request, "X-Riak-Vclock", out var seen);
-        if (error is not null || string.IsNullOrWhiteSpace(SavedText.Decode(body))) return (error, seen);
+        var emptyHeader = ConditionSyntax.CheckContext(ctx.Request.Headers, seen);
+        if (error is not null || string.IsNullOrWhiteSpace(SavedText.Decode(body))) return (error ?? emptyHeader, seen);
+        const string usage = "A delete takes JSON like {\"context\":\"…\"}, or nothing.";
         try
         {
             using var document = BodyReader.ParseJson(body);
             error = DataOperationParser.ReadContext(document.RootElement, out var context);
-            return (error, context.Length > 0 ? context : seen);
+            if (error is not null || context.Length > 0) return (error, context);
+
+            // Any body but {} was meant to carry a context, and without one the delete would remove everything.
+            var root = document.RootElement;
+            return !seen.IsEmpty || (root.ValueKind == JsonValueKind.Object && root.GetPropertyCount() == 0)
+                ? (emptyHeader, seen)
+                : (DynamoError.Invalid($"The body has no context; nothing was deleted. {usage}"), default);
         }
         catch (JsonException ex)
         {
-            const string usage = "A delete takes JSON like {\"context\":\"…\"}, or nothing.";
             return (DynamoError.Invalid($"{usage} {BodyReader.DescribeJsonError(body, ex)}"), default);
         }
     }

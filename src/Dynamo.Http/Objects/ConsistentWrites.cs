@@ -37,6 +37,10 @@ internal static class ConsistentWrites
             : !context.IsEmpty ? WriteCondition.Unchanged
             : value is null || overwrite == true ? WriteCondition.None
             : WriteCondition.Absent;
+        if (condition is WriteCondition.None or WriteCondition.Exists
+            && ConditionSyntax.CheckContext(headers, context) is { } empty)
+            return new BadRequest(empty.Message);
+
         var outcome = condition is { } single
             ? await ctx.Node.Execute(write with { Condition = single }).ConfigureAwait(false)
             : await ReadThenWrite(ctx, write, conditions, expected, query.Get).ConfigureAwait(false);

@@ -18,7 +18,9 @@ internal static class WriteEndpoints
 
     public static async Task Delete(HttpRequestContext ctx)
     {
-        if (ReadQuery(ctx, out var query, out var context) is { } error)
+        var error = ReadQuery(ctx, out var query, out var context)
+            ?? ConditionSyntax.CheckContext(ctx.Request.Headers, context);
+        if (error is not null)
         {
             await HttpResponses.Error(ctx, 400, error).ConfigureAwait(false);
             return;
@@ -139,6 +141,7 @@ internal static class WriteEndpoints
     {
         context = default;
         return OperationQuery.ParseWrite(ctx.Target, ctx.Node.Properties(ctx.Bucket), out query)
+            ?? ConditionSyntax.CheckHeaders(ctx.Request.Headers)
             ?? ReadContext(ctx.Request, "X-Riak-Vclock", out context);
     }
 
