@@ -1,8 +1,9 @@
 # A three-node cluster on Kubernetes with TLS and a token. The pods meet the restricted Pod Security Standard.
 #
-# Build the image in a checkout of the source repository: docker build -f config/Dockerfile -t dynamo .
-# Then set its name below, and create the secret. This certificate covers 16 pods, the
-# client service and localhost:
+# Build the image in a checkout of the source repository: docker build -f config/Dockerfile -t dynamo:0.5.0 .
+# Load it into a local cluster ('kind load docker-image dynamo:0.5.0', 'minikube image load dynamo:0.5.0'), or push it
+# to a registry and set its name below. Then create the secret. This certificate covers 16 pods, the client service and
+# localhost:
 #
 #   dynamo certificates create --host dynamo-http $(printf -- '--host dynamo-%d.dynamo ' {0..15})
 #   kubectl create secret generic dynamo --from-literal=key=$(openssl rand -hex 32) --from-literal=token=$(openssl rand -hex 16) \
@@ -14,6 +15,9 @@
 # 'kubectl create secret ... --dry-run=client -o yaml | kubectl apply -f -'. The pods see a change within a minute or two.
 #
 # Clients connect to https://dynamo-http:8098 and trust ca.crt.
+#
+# A pod becomes ready only once its node has its data, so rolling updates and evictions wait for it. A pod that is told to
+# stop first waits up to ten minutes until the others can do without it. See docs/operations/running.md#kubernetes.
 #
 # A pod's name is its permanent node name, and its volume holds that node's data directory. The first three pods are the
 # initial members and always stay in the member list.
@@ -112,8 +116,8 @@ spec:
     metadata:
       labels: { app: dynamo }
     spec:
-      # Must exceed drain-timeout plus the preStop delay.
-      terminationGracePeriodSeconds: 60
+      # Must exceed drain-timeout plus the longest time that preStop takes.
+      terminationGracePeriodSeconds: 660
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -129,7 +133,8 @@ spec:
                   matchLabels: { app: dynamo }
       containers:
         - name: dynamo
-          image: dynamo:latest
+          image: dynamo:0.5.0
+          imagePullPolicy: IfNotPresent
           # Nodes beyond the initial members must set their own address; initial members must not.
           command: ["bash", "-c"]
           args:
@@ -149,23 +154,32 @@ spec:
           ports:
             - { name: http, containerPort: 8098 }
             - { name: remote, containerPort: 9001 }
+          # This is a startup probe because it must hold only once: as a readiness probe, it would take serving pods out
+          # of the service. It needs a majority of the pods, not all. Refilling can take days and must not be killed.
           startupProbe:
-            httpGet: { path: /health/live, port: http, scheme: HTTPS }
+            exec: { command: ["dotnet", "dynamo.dll", "wait", "has-data", "--timeout", "60"] }
             periodSeconds: 2
-            failureThreshold: 60
+            timeoutSeconds: 90
+            failureThreshold: 1000000
           livenessProbe:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 3
             failureThreshold: 6
+            # A node that does not respond is not worth waiting for in preStop.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /health/ready, port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 3
           lifecycle:
             preStop:
-              # Gives the services time to stop routing to this pod.
-              exec: { command: ["sleep", "5"] }
+              # The node keeps serving its peers meanwhile. The sleep gives the services time to stop routing to this pod.
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - dotnet dynamo.dll wait safe-to-stop "$POD_NAME" --allow-downtime --timeout 600; sleep 5
           resources:
             requests: { cpu: "1", memory: 1Gi }
             limits: { memory: 2Gi }

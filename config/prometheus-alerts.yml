@@ -142,6 +142,24 @@ groups:
         annotations:
           summary: "A membership change is making no progress on {{ $labels.instance }}."
           runbook: docs/operations/alerts.md#alert-change-stuck
+      - alert: DynamoRefilling
+        expr: dynamo_refilling == 1 and dynamo_serving == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not have all its data. Do not stop another node."
+          runbook: docs/operations/alerts.md#alert-refilling
+      - alert: DynamoConsistentGroupsStuck
+        # The count has been above zero for ten minutes, and has not fallen in that time.
+        expr: >-
+          min_over_time(dynamo_consistent_groups_unsettled[10m]) > 0 and dynamo_consistent_groups_unsettled >= dynamo_consistent_groups_unsettled offset 10m
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Consensus groups on {{ $labels.instance }} are not recovering, and may have lost their majority."
+          runbook: docs/operations/alerts.md#alert-consistent-groups-stuck
       - alert: DynamoLinkBroken
         expr: dynamo_linked_cluster_well == 0
         for: 5m

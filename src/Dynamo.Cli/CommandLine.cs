@@ -121,6 +121,7 @@ internal static class CommandLine
         root.Subcommands.Add(SetCommand.Create(session));
         root.Subcommands.Add(MapCommand.Create(session));
         root.Subcommands.Add(StatusCommand.Create(session));
+        root.Subcommands.Add(WaitCommand.Create(session));
         root.Subcommands.Add(ClusterCommand.Create(session));
         root.Subcommands.Add(LinkCommand.Create(session));
         root.Subcommands.Add(RingCommand.Create(session));

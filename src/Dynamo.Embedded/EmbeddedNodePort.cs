@@ -102,7 +102,7 @@ internal sealed class EmbeddedNodePort(
             inFlight,
             node.Telemetry.Counters())
         {
-            Store = StoreInfo.Of(node.Store),
+            Store = StoreInfo.Of(node.Store) with { IsRefilling = NodeData.IsRefilling(view, node.Store) },
             DiskFree = DiskSpace.FreeFor(node.Store),
             Absence = view?.Rings?.Absence ?? "",
             ClockDoubt = view?.Clock.Doubt ?? "",
@@ -149,7 +149,7 @@ internal sealed class EmbeddedNodePort(
         return (node.Backups.OpenImage(mark, out var error), error);
     }
 
-    public bool IsRefilling => _node is { } node && StoreInfo.Of(node.Store).IsRefilling;
+    public bool IsRefilling => _node is { } node && NodeData.IsRefilling(node.View, node.Store);
 
     public BackupProgress? LastBackup => _node?.Backups.Progress;
 

@@ -80,7 +80,7 @@ public interface INodePort
     /// </summary>
     Task<(IStoreImage? Image, string Refusal)> OpenImage() => Task.FromResult<(IStoreImage?, string)>((null, $"{Self} cannot be backed up here."));
 
-    /// <inheritdoc cref="StoreInfo.IsRefilling"/>
+    /// <summary>Whether the node may lack data that it owns, in ordinary buckets or in consistent ones.</summary>
     bool IsRefilling => false;
 
     /// <summary>The progress of the latest backup, or null if none was started since the process began.</summary>

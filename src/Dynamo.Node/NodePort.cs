@@ -64,7 +64,7 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
             [.. view.Everybody.Select(n => new NodeReachability(n, view.IsReachable(n), node.HttpUrlOf(n)) { RoundTrip = view.WayTo(n) })],
             node.RequestsInFlight, node.Counters())
         {
-            Store = StoreInfo.Of(store),
+            Store = StoreInfo.Of(store) with { IsRefilling = NodeData.IsRefilling(view, store) },
             DiskFree = DiskSpace.FreeFor(store),
             Refused = node.Refused,
             Absence = view.Rings?.Absence ?? "",
@@ -91,7 +91,7 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
         return (backups.OpenImage(_node.MarkBackup(), out var refusal), refusal);
     }
 
-    public bool IsRefilling => StoreInfo.Of(_node.Store).IsRefilling;
+    public bool IsRefilling => NodeData.IsRefilling(_node.View, _node.Store);
     public BackupProgress? LastBackup => backups.Progress;
     public Task<RestoreProgress?> Restore() => Task.FromResult(_node.Restore);
 

@@ -46,6 +46,7 @@ public static class MetricCatalogue
             "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",
             static _ => [new Sample(OpenFiles.Rejected)]),
         Gauge("dynamo_serving", "1 while the node is a member and takes requests, else 0.", static node => node.IsServing ? 1 : 0),
+        Gauge("dynamo_refilling", "1 while the node may lack data that it owns, else 0.", static node => node.IsRefilling ? 1 : 0),
         new("dynamo_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "s",
             "Unix time of the earliest expiry in the certificate chain that a listener presents.",
             static node => node.Certificates

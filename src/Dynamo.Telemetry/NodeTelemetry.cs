@@ -167,6 +167,7 @@ public sealed class NodeTelemetry : IDisposable
             Peers = view is null ? ImmutableSortedDictionary<string, bool>.Empty
                 : view.Everybody.Where(n => n != _self).ToImmutableSortedDictionary(static n => n.Name, view.IsReachable),
             IsServing = rings is { Absence.Length: 0 },
+            IsRefilling = NodeData.IsRefilling(view, _store),
             RingVersion = rings?.Settled.Number ?? 0,
             ProtocolLevelInUse = view?.FormatLevel ?? 0,
             Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],

@@ -39,7 +39,8 @@ public sealed class RepairTests : IAsyncLifetime
         Assert.Matches(@"node1 +│ 32 +│ 0 +│ 49 +│ 0 +│ 0 ", run.Text);
         Assert.Matches(@"node2 +│ 8 +│ 0 +│ 3 +│ 0 +│ 0 ", run.Text);
         Assert.Equal(
-            ["GET /admin/cluster", "GET /admin/cluster", "POST /admin/repair", "GET /admin/repair", "GET /admin/repair"],
+            ["GET /admin/cluster", "GET /admin/cluster", "POST /admin/repair", "GET /admin/repair", "GET /admin/repair",
+                "GET /admin/safety", "GET /admin/cluster"],
             _one.Requests.Select(static r => $"{r.Method} {r.Target}"));
     }
 

@@ -115,7 +115,7 @@ public sealed partial class HealthTests
         await using var service = await Service.Start();
         List<string> paths = [.. ((string[])["kubernetes.yaml", "healthcheck.sh"]).SelectMany(static file =>
             Probe().Matches(File.ReadAllText(Path.Combine(Path.GetDirectoryName(Here())!, "..", "..", "config", file)))).Select(static m => m.Value)];
-        Assert.Equal(4, paths.Count);
+        Assert.Equal(3, paths.Count);
         foreach (var path in paths) Assert.Equal(200, (await service.Request("GET", path)).Status);
     }
 

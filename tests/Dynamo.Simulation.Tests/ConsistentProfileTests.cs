@@ -19,6 +19,7 @@ public class ConsistentProfileTests
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 8, 15);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, 15);
         Assert.Contains(runs, static run => run.LossAccepted);
+        Assert.Contains(runs, static run => run.DisksReplaced >= 2);
     }
 
     private static bool LostRace(RegisterOperation loser, IEnumerable<RegisterOperation> history) =>

@@ -23,6 +23,7 @@ internal static class BackupCommand
 
         Without --force, the command does not back up a node that is still refilling, and with --all it changes nothing
         if no member still has the store id of its previous backup, because the cluster may have lost its data.
+        With --all it also exits with 1 if a consistent type has no majority, because the backups may then lack its keys.
 
         Examples:
           dynamo backup --all --to /var/backups/shop
@@ -30,7 +31,7 @@ internal static class BackupCommand
 
         Exit codes:
           0  the backup is complete
-          1  the backup failed or was refused
+          1  the backup failed, was refused, or may lack keys of a consistent type
           3  a node did not respond; its previous backup is unchanged
         """;
 
@@ -53,7 +54,7 @@ internal static class BackupCommand
         };
         var force = new Option<bool>("--force")
         {
-            Description = "Back up even if a node is refilling or no member has its recorded store id.",
+            Description = "Back up even if data is missing or no member has its recorded store id.",
         };
         var command = new DocumentedCommand("backup", Summary, Details) { name, all, to, rate, force };
         command.Validators.Add(result =>
@@ -128,8 +129,25 @@ internal static class BackupCommand
             }
         }
 
+        var isComplete = await CheckGroups(new SafetyClient(node, session.Access(parse)), terminal.Error, cancel);
         BackupDownloader.OnDisk(rotation.Finish);
-        return code;
+        return isComplete || force ? code : Math.Max(code, ExitCode.Failure);
+    }
+
+    // The survivor of a lost majority is not refilling, but it may have missed writes that only the others held.
+    private static async Task<bool> CheckGroups(SafetyClient safety, TextWriter error, CancellationToken cancel)
+    {
+        try
+        {
+            var problems = (await safety.Problems(cancel) ?? []).Where(static p => p.EndangersKeys).ToList();
+            foreach (var problem in problems) error.WriteLine($"The backups may lack keys. {problem}");
+            return problems.Count == 0;
+        }
+        catch (CommandFailure failure)
+        {
+            error.WriteLine($"The backups may lack keys. {failure.Message}");
+            return false;
+        }
     }
 
     private static void Print(TextWriter text, NodeBackupResult completed)

@@ -171,6 +171,9 @@ internal static class ClusterCommitCommand
         A commit cannot be undone, except by another commit. With --based-on, it is rejected if the plan has changed since
         you reviewed it. Ctrl-C stops waiting, but the change continues.
 
+        --wait also waits until the keys of consistent types have moved, and exits with 1 if they cannot, for example
+        because a type has lost its majority.
+
         Examples:
           dynamo cluster commit
           dynamo cluster commit --based-on 0c8ff1b5c3d2a901
@@ -190,6 +193,7 @@ internal static class ClusterCommitCommand
                 HttpMethod.Post, path, planId is null ? null : new JsonObject { ["based_on"] = planId }, cancel);
             var (terminal, json) = (session.Terminal, session.WantsJson(parse));
             if (!json) PlanOutput.Summarize(terminal, node.Deserialize<PlanDocument>(document, path));
+            IReadOnlyList<SafetyFinding> problems = [];
             if (parse.GetValue(wait))
             {
                 var monitor = new MembershipChangeMonitor(node, session.Access(parse));
@@ -197,12 +201,13 @@ internal static class ClusterCommitCommand
                     : terminal.IsInteractive ? Watch(terminal, monitor, cancel)
                     : monitor.Run(new StepPrinter(terminal).Show, cancel));
                 if (!json) terminal.Text.WriteLine("Settled: every node uses the new ring.");
+                problems = await monitor.AwaitGroups(json ? static _ => { } : terminal.Text.WriteLine, cancel);
             }
 
-            if (!json) return ExitCode.Success;
             document["settled"] = parse.GetValue(wait);
-            terminal.Json(document);
-            return ExitCode.Success;
+            if (json) terminal.Json(document);
+            foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
+            return problems.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
     }

@@ -12,6 +12,8 @@ internal static class RepairCommand
         Replicas of the same keys are compared and merged. Nodes do this periodically; use this command to do it
         immediately, for example after replacing a disk, restoring a backup or losing hints.
 
+        The keys of consistent types are copied by their consensus groups instead. The command also waits for those.
+
         The cluster keeps serving requests. A pair is two replicas of the same keys. Ctrl-C stops waiting, but the repair
         continues.
 
@@ -23,7 +25,7 @@ internal static class RepairCommand
 
         Exit codes:
           0  every node has finished (with --no-wait: started), and every comparison succeeded
-          1  a comparison failed, or an unreachable replica was skipped
+          1  a comparison failed, an unreachable replica was skipped, or a consistent type is incomplete
           3  a node did not respond
           4  a node reported that it is unavailable
         """;
@@ -55,7 +57,13 @@ internal static class RepairCommand
 
             if (json) repairs.ForEach(r => terminal.Json(Document(r)));
             else Show(terminal, repairs, waits);
-            return repairs.Max(static r => r.Code);
+            var code = repairs.Max(static r => r.Code);
+            if (!waits || code > ExitCode.Failure) return code;
+
+            var problems = await new SafetyClient(node, session.Access(parse)).AwaitGroups(
+                name => repairs.Exists(r => r.Name == name), json ? static _ => { } : terminal.Text.WriteLine, cancel);
+            foreach (var problem in problems) terminal.Error.WriteLine(problem.ToString());
+            return problems.Count > 0 ? ExitCode.Failure : code;
         });
         return command;
     }

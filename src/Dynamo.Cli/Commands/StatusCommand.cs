@@ -11,8 +11,9 @@ internal static class StatusCommand
     private const string Summary = "Show the nodes, any problems, and the actions to take.";
 
     private const string Details = """
-        The output ends with a list of actions, most urgent first, or "Nothing to do.". It includes mixed versions or
-        protocol levels, and certificates that expire within 21 days.
+        The output ends with a list of actions, most urgent first, or "Nothing to do.". It includes consistent types that
+        have lost their majority, nodes that lack data, mixed versions or protocol levels, and certificates that expire
+        within 21 days. The command waits up to five seconds for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
         stored for nodes that were unreachable.
@@ -36,17 +37,24 @@ internal static class StatusCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
+            var problems = await new SafetyClient(node, session.Access(parse)).Problems(cancel);
             // Joining nodes are not members yet, but are listed too.
             var joining = cluster.Membership?.Nodes.Where(row => row.IsJoining && cluster.Members.All(m => m.Name != row.Name)) ?? [];
             var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
             var rows = await Task.WhenAll(cluster.Members
                 .Concat(joining.Select(static row => new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs)))
                 .Select(m => Query(m, members, cancel)));
-            var actions = StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))]);
+            var actions = StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))], problems);
             if (session.WantsJson(parse))
-                session.Terminal.Json(new { cluster.Name, cluster.Id, Nodes = rows.Select(Document), Actions = actions });
+            {
+                var (nodes, safeToStop) = (rows.Select(Document), problems is null ? (bool?)null : problems.Count == 0);
+                session.Terminal.Json(new { cluster.Name, cluster.Id, Nodes = nodes, SafeToStop = safeToStop, Actions = actions });
+            }
             else
-                Show(session.Terminal, cluster, rows, actions);
+            {
+                Show(session.Terminal, cluster, rows, actions, problems);
+            }
+
             return actions.Count == 0 ? ExitCode.Success : ExitCode.Failure;
         });
         return command;
@@ -66,7 +74,9 @@ internal static class StatusCommand
         }
     }
 
-    private static void Show(Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions)
+    private static void Show(
+        Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions,
+        IReadOnlyList<SafetyFinding>? problems)
     {
         var topology = TopologyColumns.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);
         var table = new Table().RoundedBorder()
@@ -93,6 +103,7 @@ internal static class StatusCommand
         foreach (var row in rows.Where(r => r.Error is not null && r.Member.Reachable))
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Error}");
         foreach (var note in StatusActions.Notes(cluster)) terminal.Text.WriteLine(note);
+        terminal.Text.WriteLine(SafetyActions.Summary(problems));
         if (actions.Count == 0) terminal.Text.WriteLine("Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");
     }
@@ -145,10 +156,12 @@ internal static class StatusActions
     /// <summary>Returns the actions to take, most urgent first; empty if the cluster is healthy.</summary>
     /// <param name="cluster">The cluster as one node sees it.</param>
     /// <param name="rows">Each member, with its status report or the error that prevented one.</param>
+    /// <param name="problems">The findings of the safety survey; null if no member can run it.</param>
     public static IReadOnlyList<string> Of(
-        ClusterResponse cluster, IReadOnlyList<(MemberResponse Member, JsonNode? Report, string? Error)> rows)
+        ClusterResponse cluster, IReadOnlyList<(MemberResponse Member, JsonNode? Report, string? Error)> rows,
+        IReadOnlyList<SafetyFinding>? problems = null)
     {
-        var actions = new List<string>();
+        List<string> actions = [.. SafetyActions.Urgent(problems)];
         List<string> unreachable = [.. rows.Where(static r => !r.Member.Reachable).Select(static r => r.Member.Name)];
         if (cluster.Membership?.Absence is { Length: > 0 } absence)
             actions.Add($"{absence} Use another node, or join this one again.");
@@ -183,6 +196,9 @@ internal static class StatusActions
             if (Text(report["asking"]) is { Length: > 0 } asking) actions.Add($"{asking} Wait for the other nodes, or start them.");
         }
 
+        var explained = rows.Where(static r => !r.Member.Reachable || r.Report?["serving"]?.ToString() != "true")
+            .Select(static r => r.Member.Name);
+        actions.AddRange(SafetyActions.Remaining(problems, [.. explained]));
         if (rows.Select(static r => Text(r.Report?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
             actions.Add($"{link} See 'dynamo link' for details.");
         var hints = rows.Sum(static r => (r.Report?["hints"] as JsonObject)?.Sum(static h => Number(h.Value) ?? 0) ?? 0);

@@ -47,6 +47,32 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
         }
     }
 
+    /// <summary>Waits until the consensus groups have followed the ring, and returns what prevents that.</summary>
+    public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(Action<string> onWaiting, CancellationToken cancel)
+    {
+        // A committing node that has left the cluster can no longer survey it.
+        var cluster = await committer.Json<ClusterResponse>(ClusterCommand.Path, cancel);
+        if (cluster.Members.Any(member => member.Name == cluster.Self))
+            return await new SafetyClient(committer, access).AwaitGroups(static _ => true, onWaiting, cancel);
+
+        var members = new MemberConnector(committer, cluster.Self, cluster.Id, access);
+        foreach (var member in cluster.Members)
+        {
+            try
+            {
+                using var client = (await members.Connect(member.Name, member.Url, null, cancel)).Client;
+                return await new SafetyClient(client, access).AwaitGroups(static _ => true, onWaiting, cancel);
+            }
+            catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unreachable)
+            {
+                // Any other member can run the survey.
+            }
+        }
+
+        // A node departs only after every group has moved away from it.
+        return [];
+    }
+
     /// <summary>Queries each node's progress, and returns the results in the order of the membership.</summary>
     public Task<NodeChangeProgress[]> QueryAll(ClusterMembershipResponse cluster, MembershipDocument membership, CancellationToken cancel) =>
         Task.WhenAll(membership.Nodes.Select(row => row.Name == cluster.Self

@@ -329,6 +329,7 @@ public sealed class Coordinator : INodeMachine
             new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
         ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
         AcceptLossRequest accept => new InFlightAcceptLoss(_node, origin, accept),
+        SafetyRequest safety => new InFlightSafetySurvey(_node, origin, safety),
         MergeRequest merge => new InFlightMerge(_node, origin, merge),
         ListRequest list => new InFlightListing(_node, origin, list),
         // The host handles the paging steps; only the first reaches the coordinator.
@@ -362,6 +363,7 @@ public sealed class Coordinator : INodeMachine
     private Outcome? Validate(ClientRequest request)
     {
         if (View is null) return new NotReady("The node has not loaded its cluster membership yet.");
+        if (request is SafetyRequest) return null;
         if (View.Rings?.NotServingError is { } notServing) return new NotReady(notServing.Message);
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
@@ -460,6 +462,7 @@ public sealed class Coordinator : INodeMachine
         VersionReply reply => reply.Id,
         ForwardReply reply => reply.Id,
         ListPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
+        GroupSurveyReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         IndexPageReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         OutlineGetReply reply => ListCoordinator.ParentRequestOf(reply.Id),
         _ => RequestId.None,

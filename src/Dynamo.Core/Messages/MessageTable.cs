@@ -51,6 +51,8 @@ internal static class MessageTable
         VoterProbe => new(Tag.VoterProbe, 6, To.Consensus),
         VoterProbeReply => new(Tag.VoterProbeReply, 6, To.Consensus),
         GroupSurvey => new(Tag.GroupSurvey, 6, To.Consensus),
+        GroupSurveyReply m when (m.Id.Value & InFlightSafetySurvey.IdBit) != 0 =>
+            new(Tag.GroupSurveyReply, 6, To.Coordinator),
         GroupSurveyReply => new(Tag.GroupSurveyReply, 6, To.Consensus),
         AcceptLoss or RowDamaged => new(NodeLocal, 0, To.Consensus),
         VoterRestarted or PeerDisconnected or BeginDrain => new(NodeLocal, 0, To.Coordinator),

@@ -33,7 +33,9 @@ internal static class MembershipEndpoints
     public static async Task Plan(HttpRequestContext ctx)
     {
         if (ctx.IsMethod("POST") && await ReadBody(ctx, []).ConfigureAwait(false) is null) return;
-        await WritePlan(ctx, await ctx.Node.Plan().ConfigureAwait(false), 200).ConfigureAwait(false);
+        var plan = await ctx.Node.Plan().ConfigureAwait(false);
+        var warnings = await SafetyEndpoints.WarningsFor(plan.Value, ctx.Node).ConfigureAwait(false);
+        await WritePlan(ctx, plan, warnings, 200).ConfigureAwait(false);
     }
 
     /// <summary>Commits the staged changes. If <c>based_on</c> is given, the plan must still match it.</summary>
@@ -52,7 +54,9 @@ internal static class MembershipEndpoints
             basedOn = digest;
         }
 
-        await WritePlan(ctx, await ctx.Node.Commit(basedOn).ConfigureAwait(false), 202).ConfigureAwait(false);
+        var plan = await ctx.Node.Plan().ConfigureAwait(false);
+        var warnings = await SafetyEndpoints.WarningsFor(plan.Value, ctx.Node).ConfigureAwait(false);
+        await WritePlan(ctx, await ctx.Node.Commit(basedOn).ConfigureAwait(false), warnings, 202).ConfigureAwait(false);
     }
 
     /// <summary>Parses the body. Returns null if an error response has been sent.</summary>
@@ -80,10 +84,11 @@ internal static class MembershipEndpoints
         result.Value is not { } membership ? Reject(ctx, result.ToError()!)
             : HttpResponses.JsonObject(ctx, json => MembershipJson.WriteStaged(json, membership), status);
 
-    private static Task WritePlan(HttpRequestContext ctx, MembershipAnswer<MembershipPlan> result, int status) =>
+    private static Task WritePlan(
+        HttpRequestContext ctx, MembershipAnswer<MembershipPlan> result, IEnumerable<string> warnings, int status) =>
         result.Value is not { } plan
             ? Reject(ctx, result.ToError()!)
-            : HttpResponses.Json(ctx, json => MembershipJson.Write(json, plan), status);
+            : HttpResponses.Json(ctx, json => MembershipJson.Write(json, plan, warnings), status);
 
     /// <summary>Responds with 503 if a retry may succeed, otherwise with 409.</summary>
     internal static Task Reject(HttpRequestContext ctx, DynamoError error) =>

@@ -53,7 +53,7 @@ internal static class MembershipJson
         json.WriteEndArray();
     }
 
-    public static void Write(Utf8JsonWriter json, MembershipPlan plan)
+    public static void Write(Utf8JsonWriter json, MembershipPlan plan, IEnumerable<string> groupWarnings)
     {
         json.WriteStartObject();
         json.WriteString("based_on", Digest(PlanMark.Of(plan)));
@@ -78,7 +78,7 @@ internal static class MembershipJson
         });
         WriteMoves(json, plan);
         json.WriteStrings("violations", plan.Violations.Select(static v => v.Sentence));
-        json.WriteStrings("warnings", plan.Warnings);
+        json.WriteStrings("warnings", groupWarnings.Concat(plan.Warnings));
         json.WriteEndObject();
     }
 

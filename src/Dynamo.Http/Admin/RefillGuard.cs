@@ -9,8 +9,8 @@ internal static class RefillGuard
 
     /// <summary>Returns the error message for a node that is refilling.</summary>
     public static string Message(string node) =>
-        $"{node} is still refilling from the other replicas, so its backup could lack data. Try again when "
-        + "/admin/node reports \"refilling\": false, or back it up as it is with --force (?force=true).";
+        $"{node} is still refilling from the other replicas, so its backup could lack data. Try again after "
+        + $"'dynamo wait has-data {node}', or back it up as it is with --force (?force=true).";
 
     /// <summary>Returns true if the backup may start; otherwise responds with 409.</summary>
     public static async Task<bool> Admit(HttpRequestContext ctx)

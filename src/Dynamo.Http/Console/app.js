@@ -12,13 +12,14 @@ import { drawMembership, listenForChanges } from "./membership.js";
 import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
+import { addSafetyBanners, drawSafety } from "./safety.js";
 import { drawTraffic } from "./traffic.js";
 import { drawTypes, listenForTypes } from "./types.js";
 
 const POLL_MS = 2000;
 const views = ["ring", "keys", "types", "membership"];
 const state = {
-  cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false,
+  cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false, safety: null, isFetchingSafety: false,
   lastResponseAt: null, error: "", polling: null, timer: 0, opened: false,
 };
 
@@ -39,9 +40,11 @@ async function pollOnce() {
     state.error = "";
     draw(cluster, node, stats, repair);
     refreshOverview();
+    refreshSafety();
   } catch (error) {
     if (error instanceof HttpError && error.status === 401) return askForToken(error);
     state.error = error.message;
+    drawSafety(state.safety = null);
     drawBanners();
   }
   schedulePoll();
@@ -62,6 +65,16 @@ async function refreshOverview() {
   drawNodes(state.cluster, state.overview);
   if (state.overview) drawTraffic(state.overview);
   else for (const kind of ["gets", "puts"]) $(`scope-${kind}`).textContent = "could not be refreshed";
+}
+
+// The survey waits for unresponsive members, so it too runs beside the poll.
+async function refreshSafety() {
+  if (state.isFetchingSafety) return;
+  state.isFetchingSafety = true;
+  state.safety = await request("/admin/safety").catch(() => null);
+  state.isFetchingSafety = false;
+  drawSafety(state.safety);
+  drawBanners();
 }
 
 // The ring is large, so fetch it only when the membership has changed.
@@ -114,6 +127,7 @@ function addStatusBanners(addBanner) {
   const { cluster, node } = state;
   if (node.absence) addBanner("bad", h("b", null, "This node is not serving requests: "), node.absence);
   if (node.storage.error) addBanner("bad", h("b", null, "Storage is failing: "), node.storage.error);
+  addSafetyBanners(state.safety, addBanner);
   const unreachable = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
   const downMembers = unreachable.filter((row) => !row.states.includes("joining")).map((row) => row.name);
   const joiners = unreachable.filter((row) => row.states.includes("joining")).map((row) => row.name);

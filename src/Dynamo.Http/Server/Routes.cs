@@ -67,6 +67,9 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _cluster = new(Read, 0, 0, AdminEndpoints.Cluster);
     private readonly Route _ring = new(Read, 0, 0, AdminEndpoints.Ring);
     private readonly Route _node = new(Read, 0, 0, AdminEndpoints.Node);
+    private readonly Route _safety = new(Read, 0, 0, SafetyEndpoints.Report);
+    private readonly Route _hasData = new(Read, 0, 0, SafetyEndpoints.HasData);
+    private readonly Route _safeToStop = new(Read, 0, 0, SafetyEndpoints.SafeToStop);
     private readonly Route _repair = new(ReadOrAdminister, 0, 0, static ctx => AdminEndpoints.Repair(ctx));
     private readonly Route _backup = new(ReadOrAdminister, 0, 0, BackupEndpoint.Run);
     private readonly Route _image = new(Administer, 0, 0, ImageEndpoint.Read);
@@ -125,6 +128,9 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "link", "check" or "add" or "pause" or "resume" or "remove"] => _linkChange,
         ["admin", "ring"] => _ring,
         ["admin", "node"] => _node,
+        ["admin", "safety"] => _safety,
+        ["admin", "has-data"] => _hasData,
+        ["admin", "safe-to-stop"] => _safeToStop,
         ["admin", "repair"] => _repair,
         ["admin", "backup"] => _backup,
         ["admin", "backup", "image"] => _image,

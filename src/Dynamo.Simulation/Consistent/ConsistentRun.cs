@@ -12,6 +12,7 @@ internal sealed class ConsistentRun
     private readonly FaultInjector _faults;
     private readonly ConsistentWorkload _workload;
     private readonly MajorityLoss _loss;
+    private readonly MaintenanceOperator _maintenance;
 
     private ConsistentRun(Simulator simulator)
     {
@@ -21,6 +22,7 @@ internal sealed class ConsistentRun
         _faults = new FaultInjector(simulator, _groups.TryDamage);
         _workload = new ConsistentWorkload(simulator);
         _loss = new MajorityLoss(simulator, _workload);
+        _maintenance = new MaintenanceOperator(simulator);
     }
 
     private SimulationEnvironment Environment => _simulator.Environment;
@@ -44,7 +46,10 @@ internal sealed class ConsistentRun
             NotLive = livenessViolation,
             Verdict = verdict,
             Acknowledged = history.Count(static o => o is { Action: not RegisterAction.Get, Outcome: RegisterOutcome.Ok }),
-            Consistent = new ConsistentCoverage(history, run._groups.HighestEpoch, run._groups.Damaged, run._loss.WasAccepted),
+            Consistent = new ConsistentCoverage(history, run._groups.HighestEpoch, run._groups.Damaged, run._loss.WasAccepted)
+            {
+                DisksReplaced = run._maintenance.DisksReplaced,
+            },
             VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
             WallTime = clock.Elapsed,
             Events = run._simulator.Events,
@@ -64,7 +69,8 @@ internal sealed class ConsistentRun
         if (!finished) return "Clients are still waiting for a response after an hour.";
         // Recovery proves nothing once the history is wrong.
         if (!Check().IsClean) return null;
-        return Recover() ?? (Environment.LosesMajority ? _loss.Run() ?? UseEveryKey() : null) ?? RemoveEveryKey();
+        return Recover() ?? _maintenance.Run(_workload)
+            ?? (Environment.LosesMajority ? _loss.Run() ?? UseEveryKey() : null) ?? RemoveEveryKey();
     }
 
     // The network may already be losing messages, so the request is repeated.
@@ -128,4 +134,8 @@ internal sealed class ConsistentRun
 /// <param name="Damaged">The number of faults that destroyed a node's state.</param>
 /// <param name="LossAccepted">Whether a majority was lost and the loss accepted.</param>
 internal sealed record ConsistentCoverage(
-    IReadOnlyList<RegisterOperation> History, long HighestEpoch, int Damaged, bool LossAccepted);
+    IReadOnlyList<RegisterOperation> History, long HighestEpoch, int Damaged, bool LossAccepted)
+{
+    /// <inheritdoc cref="MaintenanceOperator.DisksReplaced"/>
+    public int DisksReplaced { get; init; }
+}

@@ -166,6 +166,8 @@ public sealed class PlantedBug
             static _ => new ForgetBallotFloor()),
         new("keep-voter-id", FaultProfile.Consistent, "a node that has lost its disk votes again under its old voter id",
             static _ => new KeepVoterId()),
+        new("ignore-groups", FaultProfile.Consistent, "it counts as safe to stop a node while groups are still being copied",
+            static _ => new IgnoreGroups()),
         new("ignore-damage", FaultProfile.Consistent, "a voter treats a corrupt row as missing and keeps voting",
             static _ => new IgnoreDamage()),
     ];

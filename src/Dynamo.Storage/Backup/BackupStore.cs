@@ -20,8 +20,9 @@ internal static class BackupStore
         copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpenCountIncrement}; PRAGMA journal_mode = DELETE");
         var restored = new WireReader(Cell(copy, RestoredCell).GetValueOrDefault().Span);
         var restoredAt = DateTime.UnixEpoch.AddTicks(restored.Signed());
+        var info = InfoOf(copy) with { IsRefilling = NodeData.WasRefilling(mark, name => Cell(copy, name)) };
         return new BackupContents(
-            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), InfoOf(copy),
+            copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), info,
             restored.Failed ? null : restoredAt);
     }
 

@@ -19,8 +19,8 @@ public class WireTagTests
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
         AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
-        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest)]), WireCases.Requests);
-        AssertCases<OutcomeTag>(CasesOf<Outcome>(), WireCases.Outcomes);
+        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest)]), WireCases.Requests);
+        AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Dynamo.Core;
+
 namespace Dynamo.Simulation;
 
 /// <summary>Checks the rules of the consensus protocol at every durable write and every message.</summary>
@@ -25,6 +27,20 @@ internal sealed class ConsensusInvariants
 
     /// <summary>The first violation, or null if there is none. Later ones are usually its consequences.</summary>
     public string? FirstViolation { get; private set; }
+
+    /// <summary>Checks that every group can spare a disk that an operator is about to replace.</summary>
+    public void OnReplacingDisk(SimulatedNode node)
+    {
+        for (var partition = new PartitionId(0); partition.Index < _simulator.Environment.Partitions;
+            partition = new(partition.Index + 1))
+        {
+            var states = _simulator.Present.ToDictionary(static n => n.Name, n => ConsensusMonitor.StateOf(n, partition));
+            var latest = states.Values.Select(static state => state?.Report.Configuration).MaxBy(static c => c?.Epoch)!;
+            var intact = latest.Voters.Count(voter => voter.Node != node.Name
+                && states.GetValueOrDefault(voter.Node) is { Report.OffersRows: true } state && state.VoterId == voter.Id);
+            if (intact < latest.Majority) Violate(node, $"lost its disk to an operator, although {partition} needed it");
+        }
+    }
 
     private void Violate(SimulatedNode node, string description)
     {

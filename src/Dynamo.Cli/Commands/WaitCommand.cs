@@ -1,0 +1,149 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Dynamo.Cli.Http;
+
+namespace Dynamo.Cli.Commands;
+
+/// <summary><c>dynamo wait</c>: waits until a node has its data, or until it is safe to stop one.</summary>
+internal static class WaitCommand
+{
+    private const string Summary = "Wait until it is safe to stop a node, or until a node has its data.";
+
+    private const string Details = """
+        Run 'dynamo wait safe-to-stop' before you restart or upgrade a node or replace its disk, and again before the
+        next one. The command keeps trying while the node at --url is down or starting.
+
+        Examples:
+          dynamo wait safe-to-stop node2
+          dynamo wait has-data node2 --timeout 3600
+        """;
+
+    private const string ExitCodes = """
+
+        Exit codes:
+          0  the members have just confirmed the condition
+          1  not confirmed within the timeout, or the request was rejected; the output gives the reasons
+          3  no node responded at the address within the timeout
+        """;
+
+    private const string StopDetails = """
+        It is safe to stop a node, or to replace its disk, when every other member is up and has its data, and no
+        membership change is in progress. Without NODE, that must hold for every node. The result covers one node: do
+        not stop two on the strength of one check.
+
+        It is never safe for buckets with one replica, or consistent types with fewer than three. With --allow-downtime
+        these are ignored. Their keys are then unavailable while the node is down, and lost if its disk is replaced.
+
+        Examples:
+          dynamo wait safe-to-stop node2
+          dynamo wait safe-to-stop --timeout 0      check once
+
+        """;
+
+    private const string DataDetails = """
+        A node has its data when it has refilled an empty store, has copied the keys of every consistent type, and has
+        received the hints of the reachable members. A majority of the members must confirm this.
+
+        Examples:
+          dynamo wait has-data                      the node at --url
+          dynamo wait has-data node2 --json
+
+        """;
+
+    private const int DefaultTimeoutSeconds = 600, MaxTimeoutSeconds = 7 * 86_400;
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
+
+    public static Command Create(Session session) =>
+        new DocumentedCommand("wait", Summary, Details) { SafeToStop(session), HasData(session) };
+
+    private static DocumentedCommand SafeToStop(Session session)
+    {
+        var allowDowntime = new Option<bool>("--allow-downtime")
+        {
+            Description = "Ignore data that has too few replicas to stay available without the node.",
+        };
+        var command = new DocumentedCommand(
+            "safe-to-stop", "Wait until the cluster can do without a node.", StopDetails + ExitCodes) { allowDowntime };
+        Bind(session, command, "The node to stop. Default: any one node.", (parse, _, name, _) => Task.FromResult(
+            $"/admin/safe-to-stop?allow_downtime={(parse.GetValue(allowDowntime) ? "true" : "false")}"
+            + (name is null ? "" : $"&node={Uri.EscapeDataString(name)}")));
+        return command;
+    }
+
+    private static DocumentedCommand HasData(Session session)
+    {
+        var command = new DocumentedCommand("has-data", "Wait until a node has all its data.", DataDetails + ExitCodes);
+
+        // The node is always named, because another member may have to answer for it.
+        Bind(session, command, "The node to check. Default: the node at --url.", static async (_, node, name, cancel) =>
+        {
+            name ??= (await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel)).Self ?? "";
+            return $"/admin/has-data?node={Uri.EscapeDataString(name)}";
+        });
+        return command;
+    }
+
+    private static void Bind(
+        Session session, Command command, string nodeHelp,
+        Func<ParseResult, NodeClient, string?, CancellationToken, Task<string>> pathOf)
+    {
+        var name = new Argument<string?>("NODE") { Description = nodeHelp, Arity = ArgumentArity.ZeroOrOne };
+        name.Validators.Add(static result =>
+        {
+            // Otherwise a misspelled option would be taken for a node name.
+            foreach (var token in result.Tokens.Where(static token => token.Value is "" or ['-', ..]))
+                result.AddError($"'{token.Value}' is neither an option nor a node name.");
+        });
+        var timeout = new Option<int>("--timeout")
+        {
+            Description = "Give up after this many seconds. With 0, check once.",
+            HelpName = "SECONDS",
+            DefaultValueFactory = static _ => DefaultTimeoutSeconds,
+        };
+        command.Add(name);
+        command.Add(timeout);
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var seconds = parse.GetValue(timeout);
+            if (seconds is < 0 or > MaxTimeoutSeconds)
+                throw new CommandFailure(ExitCode.Usage, $"--timeout must be 0 to {MaxTimeoutSeconds}, not {seconds}.");
+            var (safety, terminal) = (new SafetyClient(node, session.Access(parse)), session.Terminal);
+            var (code, message) = await Wait(
+                async () => await safety.Get(await pathOf(parse, node, parse.GetValue(name), cancel), cancel),
+                TimeSpan.FromSeconds(seconds), terminal.Error, cancel);
+            if (session.WantsJson(parse)) terminal.Json(new { Verified = code == ExitCode.Success, Message = message });
+            else (code == ExitCode.Success ? terminal.Text : terminal.Error).WriteLine(message);
+            return code;
+        });
+    }
+
+    private static async Task<(int Code, string Message)> Wait(
+        Func<Task<string?>> check, TimeSpan timeout, TextWriter progress, CancellationToken cancel)
+    {
+        var (started, nextReport) = (Stopwatch.GetTimestamp(), ProgressInterval);
+        while (true)
+        {
+            // The only upgraded node may be restarting, so a cluster without one is worth another try as well.
+            var (code, reasons) = (ExitCode.Failure, SafetyClient.Unsupported);
+            try
+            {
+                if (await check() is { } confirmation) return (ExitCode.Success, confirmation);
+            }
+            catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unavailable or ExitCode.Unreachable)
+            {
+                if (failure.ExitCode == ExitCode.Unreachable) code = ExitCode.Unreachable;
+                reasons = failure.Message;
+            }
+
+            var elapsed = Stopwatch.GetElapsedTime(started);
+            if (elapsed >= timeout) return (code, reasons);
+            if (elapsed >= nextReport)
+            {
+                progress.WriteLine($"Waiting: {reasons.Split('\n')[0]}");
+                nextReport = elapsed + ProgressInterval;
+            }
+
+            await Task.Delay(SafetyClient.PollInterval, cancel);
+        }
+    }
+}

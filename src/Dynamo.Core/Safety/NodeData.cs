@@ -1,0 +1,63 @@
+namespace Dynamo.Core;
+
+/// <summary>The part of "this node has its data" that a node can decide from its own store.</summary>
+/// <remarks>
+/// A node is <i>refilling</i> until it has compared an empty store with the other owners, and while it is not an active
+/// voter in every consensus group that it owns. Whatever is unknown or unreadable counts as missing. Only other nodes
+/// know of hints and of later configurations, so <see cref="SafetyAssessment"/> applies the same rules to a survey.
+/// </remarks>
+internal static class NodeData
+{
+    /// <summary>Returns whether a voter has every value that its group chose before the reported epoch.</summary>
+    /// <remarks>The id matters: a wiped or restored node is not the voter that the configuration names.</remarks>
+    public static bool HoldsGroup(GroupReport report, Voter voter) =>
+        report is { Role: GroupRole.Active, Configuration.Epoch: > 0 } && report.Configuration.Voters.Contains(voter);
+
+    /// <summary>Returns whether a node has learned the membership, and thus which groups exist.</summary>
+    /// <remarks>A wiped node receives the types' properties and their commits in separate messages.</remarks>
+    public static bool KnowsCluster(ClusterView view) => view is { KnowsLevel: true, Rings: not { IsAsking: true } }
+        && view.BucketTypes.Values.All(type =>
+            type is not { IsActive: true, Properties.Consistent: true } || view.ConsistentTypes.ContainsKey(type.Name));
+
+    /// <summary>Returns whether a running node may lack data that it owns.</summary>
+    public static bool IsRefilling(ClusterView? view, INodeStore store)
+    {
+        if (view is null || view.Rings is { IsUnfilled: true } || !KnowsCluster(view)) return true;
+        var ring = GroupConfiguration.TargetRingOf(view).Ring;
+        try
+        {
+            return view.ConsistentTypes.Values.Any(type => OwnedPartitions(ring, type, view.Self).Any(partition =>
+                StateOf(store.Cell, type, partition) is not { } state
+                || !HoldsGroup(state.Report, new Voter(view.Self, view.VoterId))));
+        }
+        catch (StoreFailedException)
+        {
+            return true;
+        }
+    }
+
+    /// <summary>Returns whether a backup was taken while its node was refilling.</summary>
+    /// <param name="mark">The description of the backup.</param>
+    /// <param name="cell">Reads the backup's metadata entries.</param>
+    public static bool WasRefilling(BackupMark mark, Func<string, ReadOnlyMemory<byte>?> cell)
+    {
+        if (StoreInfo.Of(cell).IsRefilling) return true;
+        var reader = new WireReader(cell(Membership.Cell).GetValueOrDefault().Span);
+        if (MembershipHistory.Read(ref reader)?.Fold() is not { } history) return false;
+
+        // During a membership change, a node may already have handed over the groups that it loses.
+        var settled = history.Find(mark.Ring) ?? history.Current;
+        return settled.ConsistentTypes.Values.Any(type => OwnedPartitions(settled.Ring, type, mark.Node)
+            .Intersect(OwnedPartitions(history.Current.Ring, type, mark.Node))
+            .Any(partition => StateOf(cell, type, partition) is not { } state
+                || !HoldsGroup(state.Report, new Voter(mark.Node, state.VoterId))));
+    }
+
+    private static IEnumerable<PartitionId> OwnedPartitions(Ring ring, ConsistentType type, NodeId node) =>
+        Enumerable.Range(0, ring.PartitionCount).Select(static index => new PartitionId(index))
+            .Where(partition => ring.PreferenceList(partition, type.NVal).Contains(node));
+
+    private static GroupState? StateOf(
+        Func<string, ReadOnlyMemory<byte>?> cell, ConsistentType type, PartitionId partition) =>
+        cell(type.GroupCell(partition)) is { IsEmpty: false } bytes ? GroupState.Decode(bytes.Span) : null;
+}

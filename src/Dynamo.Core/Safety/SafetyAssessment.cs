@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using Kind = Dynamo.Core.SafetyProblemKind;
+
+namespace Dynamo.Core;
+
+/// <summary>Collects the results of a survey, and turns them into a <see cref="SafetyReport"/>.</summary>
+/// <param name="view">The surveying node's view at the start.</param>
+/// <param name="members">The surveyed members.</param>
+/// <param name="isPreview">Whether members have been left out to preview their removal.</param>
+internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> members, bool isPreview)
+{
+    private const string Wait = "Wait before you stop another node: 'dynamo wait safe-to-stop'.";
+
+    // A majority survives the loss of one voter only if there are at least this many.
+    private const int MinVoters = 3;
+
+    private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
+    private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [];
+    private readonly Dictionary<(Kind Kind, string Type, NodeId Node), int> _groupCounts = [];
+
+    /// <summary>The members that have failed to respond to some request of the survey.</summary>
+    public SortedSet<NodeId> Unknown { get; } = [];
+
+    /// <summary>Adds a member's response to the <see cref="HintSurvey"/>.</summary>
+    public void AddStore(NodeId node, ListPageReply reply)
+    {
+        if (reply.Failed || !HintSurvey.TryRead(reply, _withHints)) Unknown.Add(node);
+        if (reply.IsUnfilled) _refilling.Add(node);
+    }
+
+    /// <summary>Adds a group. <paramref name="isLost"/> means that two successive surveys found it lost.</summary>
+    public void AddGroup(ConsistentType type, PartitionId partition, GroupCensus group, bool isLost)
+    {
+        var owners = _ring.PreferenceList(partition, type.NVal);
+        foreach (var owner in owners)
+            if (!Unknown.Contains(owner) && !group.IsHeldBy(owner)) Count(Kind.GroupsMissing, type, owner);
+
+        if (group.HasMajority)
+        {
+            if (!group.Latest.Nodes.All(owners.Contains)) Count(Kind.GroupsMoving, type);
+            return;
+        }
+
+        // Without a majority's word, a member that has not responded may know a later configuration. A loss is then
+        // not certain, which is reason enough for a warning, but not for advising anyone to accept it.
+        if (Unknown.Count > 0) _unconfirmed.UnionWith(owners);
+        Count(isLost && (Unknown.Count == 0 || isPreview) ? Kind.MajorityLost : Kind.NoMajority, type);
+    }
+
+    /// <summary>Returns the report. <paramref name="current"/> is the surveying node's view at the end.</summary>
+    public SafetyReport Finish(ClusterView current)
+    {
+        // A node that has just started or is isolated knows nothing of the writes that it has missed.
+        if (2 * Unknown.Count >= members.Length) _unconfirmed.UnionWith(members);
+        var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem)).Concat(ClusterProblems(current))
+            .OrderBy(static p => p.Kind).ThenBy(static p => p.Node).ThenBy(static p => p.Type, StringComparer.Ordinal);
+        return new SafetyReport(members, [.. problems], [.. _unconfirmed]);
+    }
+
+    /// <summary>Returns the report of a node that is not a member, and that the members would therefore ignore.</summary>
+    public static SafetyReport OfOutsider(ClusterView view) =>
+        new([view.Self], [Unverified(view)], [view.Self]) { Outsider = view.Self };
+
+    private static SafetyProblem Unverified(ClusterView view) => new(
+        Kind.Unverified,
+        view.Rings?.NotServingError?.Message ?? $"{view.Self} has not learned the current membership yet.",
+        "Try again, or ask another node.");
+
+    private void Count(Kind kind, ConsistentType type, NodeId node = default) =>
+        _groupCounts[(kind, type.Name, node)] = _groupCounts.GetValueOrDefault((kind, type.Name, node)) + 1;
+
+    private IEnumerable<SafetyProblem> NodeProblems()
+    {
+        foreach (var node in members)
+        {
+            if (Unknown.Contains(node))
+                yield return Of(Kind.Unresponsive, "is down or has not reported its state.", "Start it, or check its log.");
+            if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
+            if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
+
+            SafetyProblem Of(Kind kind, string predicate, string remedy) =>
+                new(kind, $"{node} {predicate}", remedy) { Node = node };
+        }
+    }
+
+    private SafetyProblem GroupProblem(KeyValuePair<(Kind Kind, string Type, NodeId Node), int> entry)
+    {
+        var ((kind, type, node), count) = entry;
+        var partitions = $"{count} of {_ring.PartitionCount} partitions";
+        var (message, remedy) = kind switch
+        {
+            Kind.MajorityLost => (
+                $"The consistent type {type} has lost its majority in {partitions}, whose keys are unavailable.",
+                "If the missing nodes still have their original disks, start them with those. Otherwise run "
+                    + $"'dynamo bucket-type accept-loss {type} --confirm', which can lose acknowledged writes."),
+            Kind.NoMajority => (
+                $"The consistent type {type} has no active majority in {partitions}, whose keys are unavailable.",
+                "Start the nodes that are down, and wait for those that are copying."),
+            Kind.GroupsMissing => ($"{node} lacks the keys of the consistent type {type} in {partitions}.", Wait),
+            _ => ($"The consistent type {type} is moving to new owners in {partitions}.", Wait),
+        };
+        return new SafetyProblem(kind, message, remedy) { Node = node, Type = type, Partitions = count };
+    }
+
+    private IEnumerable<SafetyProblem> ClusterProblems(ClusterView current)
+    {
+        // The survey covers only the members, owners and types that the node knew at its start.
+        var isOutdated = current.Rings?.Settled.Digest != view.Rings?.Settled.Digest;
+        if (isOutdated || !NodeData.KnowsCluster(view)) yield return Unverified(current);
+        else if (current.Rings?.NotServingError is { } error)
+            yield return new(Kind.Unresponsive, error.Message, "See 'dynamo status'.") { Node = view.Self };
+
+        if (current.Rings is { Next: not null } or { Leaving.IsEmpty: false })
+            yield return new(Kind.RingChanging, "A membership change is in progress.", Wait);
+
+        const string remedy = "Add replicas, or accept downtime with --allow-downtime and keep the node's disk.";
+        foreach (var type in view.ConsistentTypes.Values)
+        {
+            var voters = Math.Min(type.NVal, _ring.Nodes.Length);
+            if (voters >= MinVoters) continue;
+            var message = $"The consistent type {type.Name} needs every one of its replicas: it has only {voters}.";
+            yield return new(Kind.NoRedundancy, message, remedy) { Type = type.Name };
+        }
+
+        if (_ring.Nodes.Length == 1 || view.Buckets.NVals.Covers(NValSet.Of(1)))
+            yield return new(Kind.NoRedundancy, "Some buckets have only one replica.", remedy);
+    }
+}

@@ -1,0 +1,95 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>A request to survey the members, whose outcome is a <see cref="SafetyReport"/>.</summary>
+/// <remarks>It is never serialized.</remarks>
+internal sealed record SafetyRequest : ClientRequest
+{
+    /// <summary>Members to treat as permanently lost, to preview their removal.</summary>
+    public ImmutableArray<NodeId> AssumedDead { get; init; } = [];
+}
+
+/// <summary>The definition of "this node has its data" and "it is safe to stop a node", for one survey.</summary>
+/// <remarks>
+/// A condition holds only if the members have just confirmed it, so a missing response is an obstacle too.
+/// docs/operations/running.md describes both conditions for operators.
+/// </remarks>
+/// <param name="Nodes">The surveyed members, including joining and leaving ones.</param>
+/// <param name="Problems">The findings, most severe first.</param>
+/// <param name="Unconfirmed">The members about which too few others have responded.</param>
+internal sealed record SafetyReport(
+    ImmutableArray<NodeId> Nodes, ImmutableArray<SafetyProblem> Problems, ImmutableArray<NodeId> Unconfirmed) : Outcome
+{
+    /// <summary>The surveying node if it has left the cluster or not joined it yet, otherwise none.</summary>
+    public NodeId Outsider { get; init; }
+
+    public override bool IsSuccess => true;
+
+    public override string Sentence =>
+        Problems.IsEmpty ? "Every node has its data." : string.Join(" ", Problems.Select(static p => p.Message));
+
+    /// <summary>Returns the reasons why a member may lack data; none if it has its data.</summary>
+    public IEnumerable<SafetyProblem> ObstaclesToData(NodeId node) => Problems.Where(problem =>
+        problem.Node == node || problem.Kind == SafetyProblemKind.Unverified
+        || (problem.Kind == SafetyProblemKind.Unresponsive && Unconfirmed.Contains(node)));
+
+    /// <summary>Returns the reasons not to stop a node or replace its disk; none if that is safe.</summary>
+    /// <param name="node">
+    /// The node, or none for any one node. Its own state is irrelevant, because the others must manage without it.
+    /// </param>
+    /// <param name="allowDowntime">Whether to ignore data that has too few replicas to ever spare a node.</param>
+    public IEnumerable<SafetyProblem> ObstaclesToStop(NodeId node = default, bool allowDowntime = false) =>
+        !node.IsNone && node == Outsider ? [] : Problems.Where(problem => (node.IsNone || problem.Node != node)
+            && !(allowDowntime && problem.Kind == SafetyProblemKind.NoRedundancy));
+}
+
+/// <summary>A finding of a <see cref="SafetyReport"/>.</summary>
+/// <param name="Kind">The kind of finding.</param>
+/// <param name="Message">A description for an operator.</param>
+/// <param name="Remedy">The action to take.</param>
+internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, string Remedy)
+{
+    /// <summary>The node that lacks data or does not respond, or none if the problem is not that of one node.</summary>
+    public NodeId Node { get; init; }
+
+    /// <summary>The consistent bucket type concerned, or null.</summary>
+    public string? Type { get; init; }
+
+    /// <summary>The number of the type's partitions that are concerned.</summary>
+    public int Partitions { get; init; }
+}
+
+/// <summary>The kinds of <see cref="SafetyProblem"/>, most severe first. The HTTP API exposes their names.</summary>
+internal enum SafetyProblemKind
+{
+    /// <summary>Groups stay unavailable until an administrator accepts the loss.</summary>
+    MajorityLost,
+
+    /// <summary>Groups have too few active voters at present.</summary>
+    NoMajority,
+
+    /// <summary>The surveying node does not know the cluster well enough to judge it.</summary>
+    Unverified,
+
+    /// <summary>A member is unreachable or has not reported its state.</summary>
+    Unresponsive,
+
+    /// <summary>A member has not compared its store with the other owners since it started empty.</summary>
+    Refilling,
+
+    /// <summary>A member is not an active voter in groups that it owns.</summary>
+    GroupsMissing,
+
+    /// <summary>Groups still have voters that are no longer their owners.</summary>
+    GroupsMoving,
+
+    /// <summary>Other members hold hints for a member.</summary>
+    HintsPending,
+
+    /// <summary>A membership change is in progress.</summary>
+    RingChanging,
+
+    /// <summary>Some data has too few replicas to spare one, however long the operator waits.</summary>
+    NoRedundancy,
+}

@@ -1,0 +1,110 @@
+using System.Text.Json;
+
+namespace Dynamo.Http;
+
+/// <summary>The endpoints that report whether nodes have their data, and whether one of them may be stopped.</summary>
+internal static class SafetyEndpoints
+{
+    /// <summary>Handles GET /admin/safety, which returns the whole report.</summary>
+    public static async Task Report(HttpRequestContext ctx)
+    {
+        if (await Survey(ctx).ConfigureAwait(false) is not { } report) return;
+        await HttpResponses.JsonObject(ctx, json =>
+        {
+            json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop().Any());
+            json.WriteObjects("nodes", report.Nodes, node =>
+            {
+                json.WriteString("name", node.Name);
+                json.WriteBoolean("has_data", !report.ObstaclesToData(node).Any());
+                json.WriteBoolean("safe_to_stop", !report.ObstaclesToStop(node).Any());
+            });
+            json.WriteObjects("problems", report.Problems, problem =>
+            {
+                json.WriteString("kind", JsonNamingPolicy.SnakeCaseLower.ConvertName(problem.Kind.ToString()));
+                if (!problem.Node.IsNone) json.WriteString("node", problem.Node.Name);
+                if (problem.Type is { } type) json.WriteString("type", type);
+                if (problem.Partitions > 0) json.WriteNumber("partitions", problem.Partitions);
+                json.WriteString("message", problem.Message);
+                json.WriteString("remedy", problem.Remedy);
+            });
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>Handles GET /admin/has-data: 200, or 503 and the reasons.</summary>
+    public static Task HasData(HttpRequestContext ctx) => Check(ctx, (report, named) =>
+    {
+        var node = named.IsNone ? ctx.Node.Self : named;
+        return (report.ObstaclesToData(node), $"{node} has its data.");
+    });
+
+    /// <summary>Handles GET /admin/safe-to-stop: 200, or 503 and the reasons.</summary>
+    public static Task SafeToStop(HttpRequestContext ctx)
+    {
+        bool? allowDowntime = null;
+        if (OperationQuery.ParseFlag(ctx.Target, "allow_downtime", ref allowDowntime) is { } error)
+            return HttpResponses.Error(ctx, 400, error);
+        return Check(ctx, (report, node) => (
+            report.ObstaclesToStop(node, allowDowntime == true),
+            $"It is safe to stop {(node.IsNone ? "any one node" : node.Name)}."));
+    }
+
+    /// <summary>Returns a warning for each consistent type that would be left without a majority by a plan.</summary>
+    /// <remarks>It asks the members, because after an earlier failure the voters need not be the ring's owners.</remarks>
+    public static async Task<IEnumerable<string>> WarningsFor(MembershipPlan? plan, INodePort node)
+    {
+        if (plan is null || plan.Before.ConsistentTypes.IsEmpty) return [];
+        var request = new SafetyRequest
+        {
+            AssumedDead = [.. plan.Changes.Select(static change => change.DeadNode).Where(static dead => !dead.IsNone)],
+        };
+        if (request.AssumedDead.IsEmpty) return [];
+        var outcome = await node.Execute(request).ConfigureAwait(false);
+        if (outcome is not SafetyReport report) return [Unchecked(outcome.Message)];
+        return report.Problems.Select(problem => problem.Kind switch
+        {
+            SafetyProblemKind.MajorityLost =>
+                $"The consistent type {problem.Type} loses its majority in {problem.Partitions} of "
+                + $"{node.Ring.PartitionCount} partitions. Their keys will be unavailable until you run "
+                + $"'dynamo bucket-type accept-loss {problem.Type} --confirm', which can lose acknowledged writes. "
+                + "If a dead node can be started with its disk, do that instead.",
+            SafetyProblemKind.NoMajority => $"{problem.Message} {problem.Remedy}",
+            SafetyProblemKind.Unverified => Unchecked(problem.Message),
+            _ => null,
+        }).OfType<string>();
+
+        static string Unchecked(string reason) => $"It is unknown whether consistent types lose a majority: {reason}";
+    }
+
+    private static async Task Check(
+        HttpRequestContext ctx, Func<SafetyReport, NodeId, (IEnumerable<SafetyProblem>, string)> evaluate)
+    {
+        var (name, node) = (ctx.Target.Query("node"), default(NodeId));
+        if (name is not null && !NodeId.TryParse(name, out node))
+        {
+            await HttpResponses.Text(ctx, 400, "The node query parameter is not a valid node name.").ConfigureAwait(false);
+            return;
+        }
+
+        if (await Survey(ctx).ConfigureAwait(false) is not { } report) return;
+        var (obstacles, confirmation) = evaluate(report, node);
+        var reasons = string.Join('\n', obstacles.Select(static problem => $"{problem.Message} {problem.Remedy}"));
+
+        // A node that is unsure of the membership cannot tell a misspelled name from a member.
+        var isUnknown = !node.IsNone && !report.Nodes.Contains(node)
+            && !report.Problems.Any(static problem => problem.Kind == SafetyProblemKind.Unverified);
+        var response = isUnknown
+            ? HttpResponses.Text(ctx, 400, $"{node} is not a member. The members are {string.Join(", ", report.Nodes)}.")
+            : reasons.Length > 0 ? HttpResponses.Text(ctx, 503, reasons)
+            : HttpResponses.Text(ctx, 200, confirmation);
+        await response.ConfigureAwait(false);
+    }
+
+    // Returns null if an error response has been sent.
+    private static async Task<SafetyReport?> Survey(HttpRequestContext ctx)
+    {
+        ctx.Response.Headers.CacheControl = "no-store";
+        var outcome = await ctx.Node.Execute(new SafetyRequest()).ConfigureAwait(false);
+        if (outcome is not SafetyReport) await HttpResponses.Failure(ctx, outcome).ConfigureAwait(false);
+        return outcome as SafetyReport;
+    }
+}

@@ -1,0 +1,191 @@
+using static Dynamo.Core.SafetyProblemKind;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>The definition of "this node has its data" and "it is safe to stop a node".</summary>
+public class SafetyTests
+{
+    [Fact]
+    public void A_wiped_node_is_refilling_until_it_has_copied_its_groups()
+    {
+        var c = Settled();
+        var (wiped, other) = (c.Owners[0], c.Owners[1]);
+        c.Put(other, "a");
+        c.Cluster.Wire = (_, to, message) => to != wiped || message is not RowsReply;
+        c.Restart(wiped, wipe: true);
+        Assert.True(IsRefilling(c, wiped));
+        c.RunUntil(() => c.Cluster.Machine(wiped).View?.Rings is { IsUnfilled: false });
+        c.Run(10);
+
+        Assert.True(IsRefilling(c, wiped));
+        Assert.False(IsRefilling(c, other));
+        foreach (var report in c.Cluster.Nodes.Select(node => Survey(c, node)))
+        {
+            var problem = Assert.Single(report.ObstaclesToStop(other));
+            Assert.Equal((GroupsMissing, wiped, 8), (problem.Kind, problem.Node, problem.Partitions));
+            Assert.Equal([problem], report.ObstaclesToData(wiped));
+            Assert.Empty(report.ObstaclesToData(other));
+            Assert.Empty(report.ObstaclesToStop(wiped));
+        }
+
+        c.Cluster.Wire = static (_, _, _) => true;
+        AwaitSafety(c, other);
+        Assert.False(IsRefilling(c, wiped));
+    }
+
+    [Fact]
+    public void Replacing_every_disk_as_soon_as_it_is_safe_keeps_the_keys()
+    {
+        var c = Settled();
+        c.Put(c.Owners[0], "a");
+        foreach (var node in c.Cluster.Nodes)
+        {
+            var slowUntil = c.Cluster.Now + TimeSpan.FromSeconds(15);
+            c.Cluster.Wire = (_, to, message) => to != node || message is not RowsReply || c.Cluster.Now > slowUntil;
+            c.Restart(node, wipe: true);
+            AwaitSafety(c, node);
+        }
+
+        Assert.Equal("a", c.Read(c.Owners[0]));
+    }
+
+    [Fact]
+    public void A_member_that_does_not_report_its_groups_is_not_taken_for_intact()
+    {
+        var c = Settled();
+        var silent = c.Owners[2];
+        c.Cluster.Wire = (from, _, message) => from != silent || message is not GroupSurveyReply;
+        var report = Survey(c, c.Owners[0]);
+        var problem = Assert.Single(report.ObstaclesToStop());
+        Assert.Equal((Unresponsive, silent), (problem.Kind, problem.Node));
+        Assert.NotEmpty(report.ObstaclesToData(silent));
+    }
+
+    [Fact]
+    public void A_restarted_node_has_its_data_while_another_is_down_but_not_on_its_own()
+    {
+        var c = Settled();
+        var (first, second) = (c.Owners[0], c.Owners[1]);
+        foreach (var node in c.Cluster.Nodes) c.Cluster.Kill(node);
+        c.Cluster.Start(first);
+        var alone = Survey(c, first);
+        Assert.NotEmpty(alone.ObstaclesToData(first));
+        Assert.Equal([NoMajority, Unresponsive, Unresponsive], alone.Problems.Select(static p => p.Kind));
+
+        c.Cluster.Start(second);
+        c.Run(5);
+        var report = Survey(c, first);
+        Assert.Empty(report.ObstaclesToData(first));
+        Assert.NotEmpty(report.ObstaclesToStop(first));
+        Assert.Empty(report.ObstaclesToStop(c.Owners[2]));
+    }
+
+    [Fact]
+    public void A_node_lacks_data_until_its_hints_are_delivered()
+    {
+        var c = Settled();
+        var (coordinator, behind) = (c.Owners[0], c.Owners[1]);
+        c.Cluster.Wire = (_, to, message) => to != behind || message is not ReplicaPut;
+        Assert.IsType<Stored>(c.Cluster.Put(coordinator, Key.Of("plain", "k"), "v"));
+        c.RunUntil(() => c.Cluster.HintsLeft() > 0);
+        Assert.Equal(HintsPending, Assert.Single(Survey(c, behind).ObstaclesToData(behind)).Kind);
+
+        c.Cluster.Wire = static (_, _, _) => true;
+        AwaitSafety(c, behind);
+        Assert.Equal(0, c.Cluster.HintsLeft());
+    }
+
+    [Fact]
+    public void A_lost_majority_is_reported_until_the_loss_is_accepted()
+    {
+        var c = Settled(partitions: 512);
+        c.Cluster.Kill(c.Owners[0], wipe: true);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Cluster.Start(c.Owners[0]);
+        c.Run(5);
+        foreach (var node in c.Cluster.Nodes)
+        {
+            var problem = Survey(c, node).Problems[0];
+            Assert.Equal((MajorityLost, ConsistentCluster.Type, 512), (problem.Kind, problem.Type, problem.Partitions));
+        }
+
+        Assert.IsType<Stored>(c.Cluster.Execute(c.Owners[2], new AcceptLossRequest(ConsistentCluster.Type)));
+        AwaitSafety(c, c.Owners[2]);
+    }
+
+    [Fact]
+    public void A_preview_counts_the_groups_that_a_removal_would_lose()
+    {
+        var c = Settled(nodes: 5, partitions: 32);
+        NodeId[] dead = [c.Owners[0], c.Owners[1]];
+        var expected = Enumerable.Range(0, 32)
+            .Count(p => dead.All(c.Cluster.Ring.PreferenceList(new PartitionId(p), 3).Contains));
+        foreach (var node in dead) c.Cluster.Kill(node);
+
+        Assert.DoesNotContain(Survey(c, c.Owners[2], dead[0]).Problems, static p => p.Kind == MajorityLost);
+        var problem = Survey(c, c.Owners[2], dead).Problems[0];
+        Assert.Equal((MajorityLost, expected), (problem.Kind, problem.Partitions));
+    }
+
+    [Fact]
+    public void A_type_with_two_replicas_can_spare_a_node_only_with_downtime()
+    {
+        var c = new ConsistentCluster(nVal: 2);
+        c.Run(5);
+        var report = Survey(c, c.Owners[0]);
+        Assert.Equal(NoRedundancy, Assert.Single(report.ObstaclesToStop(c.Owners[0])).Kind);
+        Assert.Empty(report.ObstaclesToStop(c.Owners[0], allowDowntime: true));
+        Assert.Empty(report.ObstaclesToData(c.Owners[0]));
+    }
+
+    [Fact]
+    public void A_node_outside_the_cluster_vouches_only_for_stopping_itself()
+    {
+        var c = Settled();
+        var outsider = new NodeId("outsider");
+        c.Cluster.Add(outsider);
+        c.Run(5);
+        var report = Survey(c, outsider);
+        Assert.Empty(report.ObstaclesToStop(outsider));
+        Assert.NotEmpty(report.ObstaclesToStop(c.Owners[0]));
+        Assert.NotEmpty(report.ObstaclesToData(outsider));
+    }
+
+    [Fact]
+    public void The_survey_sends_only_messages_of_protocol_level_6()
+    {
+        var c = Settled();
+        var sent = new List<Message>();
+        c.Cluster.Wire = (_, _, message) =>
+        {
+            if (message is not (Ping or Pong)) sent.Add(message);
+            return message.Describe().Level <= 6;
+        };
+        Assert.Empty(Survey(c, c.Owners[0]).Problems);
+        Assert.Contains(sent, static message => message is GroupSurveyReply);
+    }
+
+    private static ConsistentCluster Settled(int nodes = 3, int partitions = 8)
+    {
+        var c = new ConsistentCluster(nodes, partitions: partitions);
+        AwaitSafety(c, c.Owners[0]);
+        return c;
+    }
+
+    private static SafetyReport Survey(ConsistentCluster c, NodeId at, params NodeId[] dead) =>
+        Assert.IsType<SafetyReport>(c.Cluster.Execute(at, new SafetyRequest { AssumedDead = [.. dead] }));
+
+    private static bool IsRefilling(ConsistentCluster c, NodeId node) =>
+        NodeData.IsRefilling(c.Cluster.Machine(node).View, c.Cluster.Store(node));
+
+    private static void AwaitSafety(ConsistentCluster c, NodeId at)
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            var outcome = c.Cluster.Execute(at, new SafetyRequest());
+            if (outcome is SafetyReport report && !report.ObstaclesToStop().Any()) return;
+            Assert.True(attempt < 600, outcome.Message);
+            c.Run(0.2);
+        }
+    }
+}
