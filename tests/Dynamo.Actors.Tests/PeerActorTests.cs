@@ -123,6 +123,9 @@ public sealed class PeerActorTests : NodeTestKit
         var link = StartPeerActor(Wiring);
         link.Tell(FrameOf(Node2, 1, new Ping(1)));
         Probe(Wiring.Actors.Ring).ExpectMsg<PeerActive>();
+        // A second process is rejected once the first has been heard after its claim.
+        link.Tell(FrameOf(Node2, 5, identity: 99, new Ping(1)));
+        link.Tell(FrameOf(Node2, 1, new Ping(1)));
         PeerFrame[] bad =
         [
             new PeerFrame(new byte[] { 1, 2, 3 }),

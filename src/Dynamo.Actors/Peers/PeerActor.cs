@@ -80,6 +80,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(Answered));
+        Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
         Timers.StartPeriodicTimer(nameof(HelloTick), HelloTick.Instance, TimeSpan.Zero, PeerConnections.HelloEvery);
         var others = _wiring.Ring.Members.Select(static member => member.Node).Where(node => node != _wiring.Self);
         _connections.OnMembers([.. others], [], _peerEffects);
@@ -132,6 +133,9 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 break;
             case Answered result:
                 OnDialResult(result);
+                break;
+            case ThisActorSystemQuarantinedEvent quarantine:
+                _connections.OnQuarantined(quarantine.RemoteAddress.ToString(), _wiring.Clock.Now, _peerEffects);
                 break;
             case ClusterIdentityChanged identity:
                 _identity = identity;

@@ -65,9 +65,12 @@ internal sealed class HandshakeTracker(NodeId self)
     /// <summary>Records that this node rejected a peer's hello.</summary>
     public void OnPeerRejected(RefusedNode peer, Instant now)
     {
-        var name = $"{peer.Node} {peer.Address}";
+        var name = KeyOf(peer.Node, peer.Address);
         if (_rejected.Count < MaxRejectedPeers || _rejected.ContainsKey(name)) _rejected[name] = (peer, now);
     }
+
+    /// <summary>Stops listing a rejected peer, because a process with its name and address has been accepted.</summary>
+    public void OnPeerAccepted(NodeId node, string address) => _rejected.Remove(KeyOf(node, address));
 
     /// <summary>Expires old rejections. Returns true if this node has just become quiet.</summary>
     public bool OnTime(Instant now)
@@ -78,4 +81,6 @@ internal sealed class HandshakeTracker(NodeId self)
             _rejected.Remove(name);
         return IsQuiet && !wasQuiet;
     }
+
+    private static string KeyOf(NodeId node, string address) => $"{node} {address}";
 }

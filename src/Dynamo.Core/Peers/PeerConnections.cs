@@ -18,6 +18,7 @@ internal sealed class PeerConnections(
     NodeSettings settings)
 {
     public static readonly TimeSpan HelloEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RedirectTimeout = HelloEvery * 3;
     private readonly TimeSpan _reportEvery = settings.PingEvery / 4;
     private readonly HandshakeTracker _handshakes = new(self);
     private readonly SortedDictionary<NodeId, PeerState> _peers = [];
@@ -40,7 +41,7 @@ internal sealed class PeerConnections(
 
     /// <summary>The addresses to pass on in hellos: unconfigured ones that their nodes reported.</summary>
     public List<KeyValuePair<NodeId, string>> LearnedAddresses => [.. _peers.Values
-        .Where(peer => peer.IsIdentified && addresses.IsUnconfigured(peer.Node))
+        .Where(peer => peer is { IsIdentified: true, IsRedirected: false } && addresses.IsUnconfigured(peer.Node))
         .Select(static peer => KeyValuePair.Create(peer.Node, peer.Address))];
 
     /// <summary>Returns a member, seed node or former member; null for any other node.</summary>
@@ -78,6 +79,7 @@ internal sealed class PeerConnections(
     /// <summary>Sends the periodic hellos. Call this every <see cref="HelloEvery"/>.</summary>
     public void OnTime(Instant now, List<PeerEffect> effects)
     {
+        foreach (var peer in _peers.Values) RetryWrongAddress(peer, now, effects);
         if (_handshakes.ShouldSendHello(now))
             foreach (var peer in _peers.Values) effects.Add(HelloFor(peer, wantsReply: IsQuiet, now));
         var hasBecomeQuiet = _handshakes.OnTime(now);
@@ -90,13 +92,19 @@ internal sealed class PeerConnections(
     {
         var peer = Find(header.Node);
         PeerRejection rejection;
+        var isListed = true;
         if (!Keys.Accepts(header.ClusterHash))
         {
             if (isHello && peer?.Holder.Incarnation == header.Incarnation) effects.Add(new ReportLost(header.Node));
             rejection = new(PeerRejectionCode.OtherCluster);
         }
         else if (header.Node == self) rejection = new(PeerRejectionCode.SameName);
-        else if (peer is null) rejection = new(PeerRejectionCode.NotAMember);
+        else if (peer is null)
+        {
+            rejection = new(PeerRejectionCode.NotAMember);
+            // A node that is waiting to be joined is harmless.
+            isListed = false;
+        }
         else
         {
             switch (peer.Holder.Judge(header.StoreId, header.Incarnation, now))
@@ -106,6 +114,10 @@ internal sealed class PeerConnections(
                     break;
                 case NameHolder.Verdict.Taken:
                     ProbeHolder(peer, now, effects);
+                    // Until the holder responds, this may be its successor on an empty data directory. At the holder's
+                    // address, that successor would take the rejection for a warning about a duplicate.
+                    isListed = peer.Claims.OnClaim(now);
+                    if (!isListed && peer.IsAt(header.AddressUtf8)) return null;
                     rejection = new(PeerRejectionCode.NameTaken, peer.Address);
                     break;
                 case NameHolder.Verdict.Contested:
@@ -115,11 +127,13 @@ internal sealed class PeerConnections(
                     OnNewProcess(peer, header, now, effects);
                     return Accept(peer, now, effects);
                 default:
+                    peer.Claims.OnHolderHeard();
+                    if (peer.IsRedirected) UseReportedAddress(peer, header, effects);
                     return Accept(peer, now, effects);
             }
         }
 
-        Reject(header, isHello, rejection, now, effects);
+        Reject(header, isHello, rejection, isListed, now, effects);
         return null;
     }
 
@@ -164,6 +178,22 @@ internal sealed class PeerConnections(
         effects.Add(new LogRejectedBy(sender, reason));
     }
 
+    /// <summary>Handles the refusal of a connection by an actor system that has quarantined this one.</summary>
+    /// <remarks>
+    /// A member quarantines a process whose name another one has taken over, so its rejection could not be delivered.
+    /// The process must not rejoin by itself: tombstones that it has missed may have been reaped in the meantime.
+    /// </remarks>
+    public void OnQuarantined(string byAddress, Instant now, List<PeerEffect> effects)
+    {
+        foreach (var peer in _peers.Values.Where(peer => peer.IsMember && peer.Address == byAddress))
+        {
+            _handshakes.OnRejectedBy(peer.Node, PeerRejection.Quarantined, hasOtherKey: false, isMutual: false, now);
+            effects.Add(new LogRejectedBy($"{peer.Node} at {byAddress}", PeerRejection.Quarantined));
+        }
+
+        ReportAcceptanceChange(now, effects);
+    }
+
     /// <summary>Handles a connection to a system that reports <paramref name="actual"/> as its own address.</summary>
     /// <remarks>Akka.Remote delivers a message only if it is addressed exactly as the receiver reports.</remarks>
     public void OnConnected(string dialled, string actual, Instant now, List<PeerEffect> effects)
@@ -172,15 +202,16 @@ internal sealed class PeerConnections(
         {
             if (dialled == actual)
             {
+                peer.HasWrongConnection = false;
                 if (peer.IsMember) _handshakes.OnConnection(peer.Node, now);
             }
-            else if (actual == ownAddress)
-                effects.Add(new LogWrongAddress(peer.Node, dialled, "this node itself is listening there"));
+            else if (actual == ownAddress) OnWrongConnection(peer, "this node itself is listening there", effects);
             else if (_peers.Values.FirstOrDefault(p => p.IsIdentified && p.Address == actual) is { } other)
-                effects.Add(new LogWrongAddress(peer.Node, dialled, $"{other.Node} is listening there"));
+                OnWrongConnection(peer, $"{other.Node} is listening there", effects);
             else
             {
-                MoveTo(peer, actual);
+                // This is either another spelling of the peer's address, or a node that has inherited its IP address.
+                peer.Redirect(actual, now);
                 effects.Add(new PublishPeers());
                 if (peer.IsMember) effects.Add(HelloFor(peer, wantsReply: true, now));
             }
@@ -188,8 +219,27 @@ internal sealed class PeerConnections(
     }
 
     /// <summary>Handles a connection to a server that is not a node. <paramref name="reason"/> is a clause.</summary>
-    public void OnWrongServer(string dialled, string reason, List<PeerEffect> effects) => effects.AddRange(_peers.Values
-        .Where(peer => peer.Address == dialled).Select(peer => new LogWrongAddress(peer.Node, dialled, reason)));
+    public void OnWrongServer(string dialled, string reason, List<PeerEffect> effects)
+    {
+        foreach (var peer in _peers.Values.Where(peer => peer.Address == dialled))
+            OnWrongConnection(peer, reason, effects);
+    }
+
+    private static void OnWrongConnection(PeerState peer, string reason, List<PeerEffect> effects)
+    {
+        peer.HasWrongConnection = true;
+        effects.Add(new LogWrongAddress(peer.Node, peer.Address, reason));
+    }
+
+    // Akka.Remote keeps a connection to the wrong actor system open, and only a new connection resolves the host name
+    // again. Closing it on the timer limits the rate of attempts while the address stays wrong.
+    private static void RetryWrongAddress(PeerState peer, Instant now, List<PeerEffect> effects)
+    {
+        if (peer.ExpireRedirect(RedirectTimeout, now)) effects.Add(new PublishPeers());
+        else if (!peer.HasWrongConnection) return;
+        peer.HasWrongConnection = false;
+        effects.Add(new Disconnect(peer.Address));
+    }
 
     private PeerState NewPeer(NodeId node) => new(node, settings.PingEvery * settings.SuspectAfter, HelloEvery * 3);
 
@@ -203,31 +253,34 @@ internal sealed class PeerConnections(
     }
 
     private void Reject(
-        in PeerFrameHeader header, bool isHello, PeerRejection rejection, Instant now, List<PeerEffect> effects)
+        in PeerFrameHeader header, bool isHello, PeerRejection rejection, bool isListed, Instant now,
+        List<PeerEffect> effects)
     {
         var address = header.Address;
         var text = rejection.HolderAddress == address ? PeerRejection.NameAndAddressTaken : rejection.Text;
-        // A node that is waiting to be joined is harmless, so it is not listed as rejected.
-        if (isHello && rejection.Code != PeerRejectionCode.NotAMember)
-            _handshakes.OnPeerRejected(new RefusedNode(header.Node, address, text), now);
+        if (isHello && isListed) _handshakes.OnPeerRejected(new RefusedNode(header.Node, address, text), now);
         if (isHello && address != ownAddress) effects.Add(new SendRejection(address, rejection));
         effects.Add(new LogRejectedPeer($"{header.Node} at {address}", rejection));
     }
 
     private void OnNewProcess(PeerState peer, in PeerFrameHeader header, Instant now, List<PeerEffect> effects)
     {
-        if (!peer.IsAt(header.AddressUtf8))
-        {
-            if (peer.Address.Length > 0) effects.Add(new LogMoved(peer.Node, peer.Address, header.Address));
-            MoveTo(peer, header.Address);
-            effects.Add(new PublishPeers());
-        }
-
+        peer.Claims.OnNewHolder();
+        _handshakes.OnPeerAccepted(peer.Node, header.Address);
+        UseReportedAddress(peer, header, effects);
         if (!peer.IsMember) return;
         // Exchange hellos at once: a new process knows nothing about this one, and its own details may have changed.
         effects.Add(HelloFor(peer, wantsReply: true, now));
         // A restart loses the fence. If it went unnoticed, the peer would relearn the fence only after a dropped put.
         effects.Add(new SendFence(peer.Node));
+    }
+
+    private void UseReportedAddress(PeerState peer, in PeerFrameHeader header, List<PeerEffect> effects)
+    {
+        var hasMoved = !peer.IsAt(header.AddressUtf8);
+        if (hasMoved && peer.Address.Length > 0) effects.Add(new LogMoved(peer.Node, peer.Address, header.Address));
+        if (hasMoved || peer.IsRedirected) MoveTo(peer, header.Address);
+        if (hasMoved) effects.Add(new PublishPeers());
     }
 
     // Akka's heartbeats do not pass through here, so an idle holder sends too rarely to keep its name unless pinged.

@@ -21,6 +21,10 @@ internal readonly record struct PeerRejection(PeerRejectionCode Code, string? Ho
     /// <summary>The text for a peer that claims both the name and the address of another process.</summary>
     public const string NameAndAddressTaken = "another process has its name and that address";
 
+    /// <summary>The text for this node when a member's Akka.Remote refuses its connections.</summary>
+    public const string Quarantined = "Akka.Remote has quarantined it because another process took over its name; "
+        + "stop it, and do not reuse its data directory if keys have been deleted since";
+
     // Part of the wire format: released nodes send it, and recognize it by the address at its end.
     private const string NameTakenPrefix = "its name is taken by the process at ";
 

@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 internal sealed class PeerState(NodeId node, TimeSpan silenceTimeout, TimeSpan oneWayTimeout)
 {
     private byte[] _addressUtf8 = [];
+    private (string From, Instant At)? _redirect;
 
     public NodeId Node { get; } = node;
 
@@ -18,11 +19,20 @@ internal sealed class PeerState(NodeId node, TimeSpan silenceTimeout, TimeSpan o
     /// <summary>The process that currently holds the node's name.</summary>
     public NameHolder Holder { get; } = new(silenceTimeout);
 
+    /// <summary>The claims of other processes to the name.</summary>
+    public NameClaims Claims { get; } = new();
+
     /// <summary>The detector for one-way connectivity to the peer.</summary>
     public Echo OneWayDetector { get; } = new(oneWayTimeout);
 
     /// <summary>The actor system's address; the configured one until the peer reports its own.</summary>
     public string Address { get; private set; } = "";
+
+    /// <summary>Whether the last connection to <see cref="Address"/> reached something else and is still open.</summary>
+    public bool HasWrongConnection { get; set; }
+
+    /// <summary>Whether <see cref="Address"/> was set by <see cref="Redirect"/> and has not been confirmed.</summary>
+    public bool IsRedirected => _redirect is not null;
 
     /// <summary>Its advertised HTTP URL; "" if it is unknown.</summary>
     public string HttpUrl { get; set; } = "";
@@ -51,5 +61,23 @@ internal sealed class PeerState(NodeId node, TimeSpan silenceTimeout, TimeSpan o
     {
         Address = address;
         _addressUtf8 = Encoding.UTF8.GetBytes(address);
+        _redirect = null;
+        HasWrongConnection = false;
+    }
+
+    /// <summary>Provisionally uses the address of the actor system that responded at the peer's address.</summary>
+    public void Redirect(string address, Instant now)
+    {
+        var redirect = _redirect ?? (Address, now);
+        MoveTo(address);
+        _redirect = redirect;
+    }
+
+    /// <summary>Returns to the earlier address after a redirect has timed out. Returns whether it did.</summary>
+    public bool ExpireRedirect(TimeSpan timeout, Instant now)
+    {
+        if (_redirect is not { } redirect || now - redirect.At < timeout) return false;
+        MoveTo(redirect.From);
+        return true;
     }
 }

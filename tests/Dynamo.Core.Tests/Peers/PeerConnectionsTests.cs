@@ -92,7 +92,80 @@ public sealed class PeerConnectionsTests
     {
         Connect(B, "b:1");
         Receive(B, "b:1", storeId: 2);
+        Receive(B, "b:1");
+        Receive(B, "b:1", storeId: 2);
         Assert.Equal([new RefusedNode(B, "b:1", PeerRejection.NameAndAddressTaken)], _peers.RejectedPeers);
+    }
+
+    [Theory]
+    [InlineData("b:1")]
+    [InlineData("b:2")]
+    public void A_node_that_restarts_with_an_empty_store_is_never_listed_as_a_duplicate(string address)
+    {
+        Connect(B, "b:1");
+        for (var i = 0; i < 6; i++, _now += Silence / 5)
+        {
+            Assert.Null(Receive(B, address, storeId: 2));
+            Assert.Empty(_peers.RejectedPeers);
+        }
+
+        Assert.NotNull(Receive(B, address, storeId: 2));
+        Assert.DoesNotContain(_effects, static effect => effect is SendRejection { Address: "b:1" });
+    }
+
+    [Fact]
+    public void A_rejected_peer_is_no_longer_listed_once_it_has_restarted_with_the_right_settings()
+    {
+        Receive(B, "b:1", key: "other");
+        Assert.Single(_peers.RejectedPeers);
+        Receive(B, "b:1", incarnation: 2);
+        Assert.Empty(_peers.RejectedPeers);
+    }
+
+    [Fact]
+    public void A_quarantine_counts_as_a_rejection_unless_the_member_still_accepts_this_node()
+    {
+        _peers.OnHello(Connect(C, "c:1"), Hello(hearsYou: true), _now, _effects);
+        _peers.OnQuarantined("c:1", _now, _effects);
+        _peers.OnQuarantined("x:1", _now += Acceptance.YesHolds, _effects);
+        Assert.Empty(_effects.OfType<ReportAcceptance>());
+        _peers.OnQuarantined("c:1", _now, _effects);
+        Assert.Contains(new ReportAcceptance($"a is rejected by c: {PeerRejection.Quarantined}."), _effects);
+    }
+
+    [Theory]
+    [InlineData("a:1")]
+    [InlineData("c:1")]
+    [InlineData(null)]
+    public void A_connection_to_the_wrong_actor_system_is_closed_so_that_the_name_is_resolved_again(string? actual)
+    {
+        Connect(C, "c:1");
+        if (actual is null) _peers.OnWrongServer("b:1", "another actor system is listening there", _effects);
+        else _peers.OnConnected("b:1", actual, _now, _effects);
+        for (var i = 0; i < 3; i++) _peers.OnTime(_now += PeerConnections.HelloEvery, _effects);
+        Assert.Equal([new Disconnect("b:1")], _effects.OfType<Disconnect>());
+    }
+
+    [Fact]
+    public void A_peer_that_does_not_respond_at_a_redirected_address_is_dialled_at_its_own_again()
+    {
+        _peers.OnConnected("b:1", "x:1", _now, _effects);
+        for (var i = 0; i < 3; i++) _peers.OnTime(_now += PeerConnections.HelloEvery, _effects);
+        Assert.Equal("b:1", _peers.Find(B)!.Address);
+        Assert.Contains(new Disconnect("b:1"), _effects);
+    }
+
+    [Theory]
+    [InlineData("b:1")]
+    [InlineData("x:1")]
+    public void A_redirect_ends_with_the_address_that_the_peer_reports(string reported)
+    {
+        Connect(B, "b:1");
+        _peers.OnConnected("b:1", "x:1", _now, _effects);
+        Assert.Equal(reported, Receive(B, reported)!.Address);
+        for (var i = 0; i < 4; i++) _peers.OnTime(_now += PeerConnections.HelloEvery, _effects);
+        Assert.Equal(reported, _peers.Find(B)!.Address);
+        Assert.Empty(_effects.OfType<Disconnect>());
     }
 
     [Fact]
