@@ -55,6 +55,7 @@ internal static class TraceFormatter
             $"has compared {ended.Partition} with {ended.Peer}: {ended.Differing} differed, {ended.Repaired} agree now",
         Observation.CorruptRecord corrupt => $"finds {corrupt.Key} corrupt",
         Observation.GenerationBegan began => $"begins generation {began.Generation & 0xFFFF:x4} of {began.Partition}: {began.Reason}",
+        Observation.StoreRolledBack rollback => $"learns from {rollback.Witness} that its store was rolled back",
         Observation.StoreFailed failed => $"store: {failed.Reason}",
         _ => null,
     };

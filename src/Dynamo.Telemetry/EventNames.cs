@@ -16,6 +16,7 @@ public static class EventNames
     public const string ClockRight = "clock_right";
     public const string NodeMoved = "node_moved";
     public const string StoreFailed = "store_failed";
+    public const string StoreRolledBack = "store_rolled_back";
     public const string StoreRecovered = "store_recovered";
     public const string StoreEngineChanged = "store_engine_changed";
     public const string HintsRefused = "hints_refused";

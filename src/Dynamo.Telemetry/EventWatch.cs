@@ -62,6 +62,12 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 log(new NodeEvent(EventLevel.Info, EventNames.RecordMended, "dynamo.store",
                     "A corrupt record was replaced with a valid copy.", ("node", node), ("partition", mended.Partition.Index)));
                 break;
+            case Observation.StoreRolledBack rollback:
+                log(new NodeEvent(EventLevel.Error, EventNames.StoreRolledBack, "dynamo.store",
+                    $"The data directory is an earlier copy: {rollback.Witness} knows a later state of it. The node refills and "
+                    + "rejoins its consensus groups as a new voter. Keys deleted from ordinary buckets since the copy may return.",
+                    ("node", node), ("peer", rollback.Witness)));
+                break;
             case Observation.IndexMended mended:
                 Count(EventNames.IndexMended, TypedBucket.Show(mended.Key.Bucket));
                 break;

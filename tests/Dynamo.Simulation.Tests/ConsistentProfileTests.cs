@@ -20,6 +20,7 @@ public class ConsistentProfileTests
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, 15);
         Assert.Contains(runs, static run => run.LossAccepted);
         Assert.Contains(runs, static run => run.DisksReplaced >= 2);
+        Assert.Contains(runs, static run => run.Rollbacks > 0);
     }
 
     private static bool LostRace(RegisterOperation loser, IEnumerable<RegisterOperation> history) =>

@@ -35,6 +35,7 @@ public class MutantTests
         ["link-fence-in-word-only"] = 7,
         ["lose-add"] = 4,
         ["lose-commit"] = 15,
+        ["miss-rollback"] = 12,
         ["move-without-ballots"] = 113,
         ["read-in-old-epoch"] = 136,
         ["read-unchosen-value"] = 488,

@@ -36,6 +36,9 @@ public sealed partial class VirtualCluster
             changes.AddRange(store.ScanHints(owner, null, int.MaxValue).Select(static hint => new StoreChange.PutHint(hint)));
         for (var p = 0; p < Ring.PartitionCount; p++)
             if (ReapMark.Of(store, new PartitionId(p)) is var mark && mark != default) changes.Add(mark.Keep(new PartitionId(p)));
+        foreach (var type in Machine(node).View!.ConsistentTypes.Values)
+            foreach (var name in store.Partitions().Select(type.GroupCell))
+                if (store.Cell(name) is { } state) changes.Add(new StoreChange.PutCell(name, state));
         changes.Add(new StoreChange.PutCell(BackupMark.Cell, BackupMark.Of(Machine(node).View!, Founding, Now).ToBytes()));
         copy.Enqueue(changes, static _ => { });
         return copy;

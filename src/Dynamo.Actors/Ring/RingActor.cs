@@ -94,7 +94,7 @@ internal sealed class RingActor : MachineActor
     {
         try
         {
-            return wiring.Machines.CreateViewManager();
+            return wiring.Machines.CreateViewManager(isRestoring: wiring.State.Backup is not null);
         }
         catch (StoreFailedException fault)
         {

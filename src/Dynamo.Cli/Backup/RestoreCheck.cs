@@ -4,10 +4,7 @@ using Dynamo.Storage;
 namespace Dynamo.Cli.Backup;
 
 /// <summary>Finds data that a restore of one node would leave behind, although no other member has it.</summary>
-/// <remarks>
-/// Such a restore imports only the keys of ordinary buckets. The node gets the ring, bucket types, properties and
-/// consistent keys from the other members.
-/// </remarks>
+/// <remarks>Such a restore imports only keys. The ring, bucket types and properties come from the others.</remarks>
 internal static class RestoreCheck
 {
     /// <summary>Describes the loss and its remedy, or returns null if the other members have the data.</summary>
@@ -38,13 +35,6 @@ internal static class RestoreCheck
                 + "has other members by now, use --force.";
         }
 
-        var unreplicated = properties.Types.Values
-            .Where(static type => type.Properties is { Consistent: true, NVal: 1 })
-            .Select(static type => type.Name).ToList();
-        return unreplicated.Count == 0 ? null
-            : "A restore of one node imports no consistent keys, and no other member has the node's keys of these "
-            + $"bucket types, whose n_val is 1: {string.Join(", ", unreplicated)}. To recover them, restore with "
-            + "--force and start the node. Then run 'dynamo bucket-type accept-loss TYPE --confirm' and "
-            + "'dynamo copy --from BACKUPS --type TYPE' for each type.";
+        return null;
     }
 }

@@ -12,8 +12,11 @@ internal static class RestoreCommand
         To restore one node that has lost its disk, restore into an empty data directory and start the node. It refills
         from the other replicas and recovers from the backup the writes that only it held. Deleted keys stay deleted.
         Every member must be up until the restore has finished; GET /admin/backup on the node reports its progress.
-        Bucket types, properties and consistent keys come from the other members. If no other member can have them,
-        the command fails and explains how to recover them.
+        Bucket types and properties come from the other members, so a cluster of one node needs --whole-cluster.
+
+        Consistent keys come from the other owners. If a majority of them has lost its data, or n_val is 1, restore and
+        start all such nodes, then run 'dynamo bucket-type accept-loss TYPE --confirm'. It recovers the newest value
+        that any member or restored backup holds.
 
         Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
         after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster

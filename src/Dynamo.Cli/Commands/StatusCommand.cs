@@ -103,6 +103,7 @@ internal static class StatusCommand
         foreach (var row in rows.Where(r => r.Error is not null && r.Member.Reachable))
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Error}");
         foreach (var note in StatusActions.Notes(cluster)) terminal.Text.WriteLine(note);
+        foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         terminal.Text.WriteLine(SafetyActions.Summary(problems));
         if (actions.Count == 0) terminal.Text.WriteLine("Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");

@@ -59,7 +59,7 @@ public sealed class SyncWorker : INodeMachine
         var random = new Prng(entropy);
         _nextId = (random.Next() >> 16) | RequestId.SyncBit;
         _schedule = new SyncSchedule(settings, random);
-        if (backup is not null) _restoration = new Restoration(self, backup, () => new RequestId(++_nextId));
+        if (backup is not null) _restoration = new Restoration(self, backup, () => new RequestId(++_nextId), store);
         _isRestoring = backup is not null;
         Store = store;
         _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contexts);
@@ -98,6 +98,12 @@ public sealed class SyncWorker : INodeMachine
     {
         _link.OnView(view, now, effects);
         OnView(view, Store, now, effects);
+    }
+
+    void INodeMachine.OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
+    {
+        _restoration?.OnWritten(id, result, now, effects);
+        CheckRestoreFinished(now);
     }
 
     /// <summary>Applies a new cluster view. Once a ring settles, checks the store for partitions to hand off.</summary>

@@ -24,7 +24,7 @@ internal sealed class ConsensusMachine : INodeMachine
         _groups = new GroupTable(_node);
     }
 
-    public Instant Deadline => _node.Scheduler.Deadline;
+    public Instant Deadline => Instant.Min(_node.Scheduler.Deadline, _node.Guard?.Deadline ?? Instant.Never);
 
     /// <inheritdoc cref="ConsensusNode.LatestView"/>
     public Func<ClusterView?> LatestView { init => _node.LatestView = value; }
@@ -43,12 +43,21 @@ internal sealed class ConsensusMachine : INodeMachine
         if (view.ConsistentTypes.IsEmpty || view.VoterId == 0) return;
         BeginStep(now, effects);
         _node.View = view;
-        _groups.OnView();
+        if (_node.Guard?.VoterId != view.VoterId) BeginAsVoter();
+        else if (_node.Guard.IsCleared) _groups.OnView();
+        _node.Guard!.OnView();
     }
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         BeginStep(now, effects);
+        if (message is HeldMessage held) Route(held.From, held.Message);
+        else if (_node.Guard?.Admits(from, message) != false) Route(from, message);
+        _node.Scheduler.DropOutdated();
+    }
+
+    private void Route(NodeId from, Message message)
+    {
         switch (message)
         {
             case IConsensusResponse response:
@@ -77,20 +86,19 @@ internal sealed class ConsensusMachine : INodeMachine
                 _groups.OnMessage(from, message);
                 break;
         }
-
-        _node.Scheduler.DropOutdated();
     }
 
     public void OnTime(Instant now, Effects effects)
     {
         BeginStep(now, effects);
+        _node.Guard?.OnTime();
         _node.Scheduler.RunDue(now);
     }
 
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         BeginStep(now, effects);
-        if (!_node.TryComplete(id, out var onDurable)) return;
+        if (_node.Guard?.OnWritten(id, result) == true || !_node.TryComplete(id, out var onDurable)) return;
         if (result.Ok)
         {
             _node.Changes.OnWritten(id, effects);
@@ -113,6 +121,16 @@ internal sealed class ConsensusMachine : INodeMachine
         _failedTransactions = failures;
     }
 
+    // The groups load once the guard has checked the store. A new session makes the peers query the voter id again.
+    private void BeginAsVoter()
+    {
+        var isReplacement = _node.Guard is not null;
+        _node.Guard = new RollbackGuard(() => _node, _random.Next(), () => _groups.OnView(), onRolledBack: Reload);
+        if (!isReplacement) return;
+        _node.Session = _random.Next() | 1;
+        Reload();
+    }
+
     private void Reload()
     {
         var (old, oldGroups) = (_node, _groups);
@@ -122,6 +140,7 @@ internal sealed class ConsensusMachine : INodeMachine
         _node = new ConsensusNode(old.Self, old.Store, old.Settings, old.Session, _random.Next())
         {
             View = old.View,
+            Guard = old.Guard,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,
             MonotonicTime = old.MonotonicTime,
@@ -129,7 +148,7 @@ internal sealed class ConsensusMachine : INodeMachine
             Effects = old.Effects,
         };
         _groups = new GroupTable(_node, oldGroups.DamageReports);
-        _groups.WakeAfter(ReloadDelay);
+        if (_node.Guard!.IsCleared) _groups.WakeAfter(ReloadDelay);
     }
 
     private void OnCall(NodeId from, ConsistentCall call)

@@ -47,6 +47,9 @@ internal sealed class ConsensusNode
 
     public VersionAges Ages { get; }
 
+    /// <summary>The guard for the current voter id, or null before the first view.</summary>
+    public RollbackGuard? Guard { get; set; }
+
     public ChangeReporter Changes { get; }
 
     public Instant Now { get; set; }
@@ -77,7 +80,11 @@ internal sealed class ConsensusNode
     /// <summary>The rejection of an operation that needs a trusted clock.</summary>
     public CallStatus ClockRejection => View.SpokenLevel >= 7 ? CallStatus.UntrustedClock : CallStatus.NotVoter;
 
-    public void Send(NodeId to, Message message) => Effects.Send(to, message);
+    public void Send(NodeId to, Message message)
+    {
+        Guard?.BeforeSend(to, message);
+        Effects.Send(to, message);
+    }
 
     /// <summary>Sends a request to the reachable voters, including this node, and returns the count to fill.</summary>
     public VoteCount Broadcast(GroupConfiguration configuration, Message message)
@@ -99,6 +106,7 @@ internal sealed class ConsensusNode
         var id = new WriteId(++_lastWriteId);
         _pendingWrites.Add(id, onDurable);
         Effects.Write(id, changes);
+        if (changes.Count > 0) Guard?.OnStoreChanged();
     }
 
     /// <summary>The durability barrier: runs an action once all writes started so far are durable.</summary>

@@ -124,6 +124,9 @@ public abstract record Observation
     internal sealed record WatchActivity(
         long Changes, long Events, long Resets, long Rejected, int Watchers, long LogBytes) : Observation;
 
+    /// <summary>The store was rolled back to an earlier copy: <paramref name="Witness"/> knows a later state.</summary>
+    internal sealed record StoreRolledBack(NodeId Witness) : Observation;
+
     /// <summary>A store read or write failed.</summary>
     public sealed record StoreFailed(string Reason) : Observation;
 }

@@ -193,6 +193,9 @@ public sealed partial class Membership
     internal DynamoError? CommitAlone(MembershipChange change, Effects effects) =>
         AddCommit(MembershipPlan.OfChanges(History, [change], static _ => null, isReachable: null), effects);
 
+    /// <inheritdoc cref="VoterIdentity.AwaitImport"/>
+    internal void AwaitImport() => _voter.AwaitImport();
+
     /// <inheritdoc cref="VoterIdentity.Ensure"/>
     internal void EnsureVoterId(Effects effects)
     {
@@ -242,6 +245,14 @@ public sealed partial class Membership
                 return false;
             case StoreFilled when from == _self:
                 return OnFilled(effects);
+            case ConsistentRowsImported when from == _self:
+                _voter.OnImported();
+                return false;
+            case RollbackDetected rollback when from == _self && _voter.OnRollback(rollback, effects):
+                effects.Observe(new Observation.StoreRolledBack(rollback.Witness));
+                _fill.MarkUnfilled(effects);
+                State = State with { IsUnfilled = true };
+                return true;
             case RequestsEnded ended when from == _self:
                 _statuses.OnRequestsEnded(ended.Stamp);
                 return AnnounceStatus(effects);

@@ -19,6 +19,13 @@ internal sealed class StoreFill(INodeStore store, MembershipWrites writes)
 
     public void Persist(Effects effects) => _write.Start(Change(IsUnfilled), effects);
 
+    /// <summary>Marks a store that was rolled back, and so lacks the writes since its copy was taken.</summary>
+    public void MarkUnfilled(Effects effects)
+    {
+        IsUnfilled = true;
+        Persist(effects);
+    }
+
     /// <summary>Marks the store as filled.</summary>
     /// <remarks>After a restart, "filled" implies a known protocol level, so the write waits for the level.</remarks>
     public void MarkFilled(bool knowsLevel, Effects effects)

@@ -78,6 +78,8 @@ internal enum MessageTag : byte
     ChangesGetReply = 131,
     SummaryGet = 150,
     SummaryGetReply = 151,
+    MarkReport = 180,
+    MarkReply = 181,
     VersionAgeGet = 195,
     VersionAgeReply = 196,
     PropertySync = 200,

@@ -19,6 +19,7 @@ public static partial class WireCodec
 
     private static bool IsConsensus(MessageTag tag) =>
         tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply
+            or MessageTag.MarkReport or MessageTag.MarkReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
@@ -125,6 +126,17 @@ public static partial class WireCodec
                 Page(to, m.Rows, row => Row(to, row));
                 to.Bool(m.IsLast);
                 break;
+            case MarkReport m:
+                Id(to, m.Id);
+                to.Fixed64(m.VoterId);
+                to.Number(m.Mark);
+                to.Bool(m.WantsMark);
+                break;
+            case MarkReply m:
+                Id(to, m.Id);
+                to.Fixed64(m.VoterId);
+                to.Number(m.Highest);
+                break;
             case VoterProbe m:
                 Id(to, m.Id);
                 to.Fixed64(m.Session);
@@ -182,6 +194,8 @@ public static partial class WireCodec
             Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from), Keys(ref from)),
         MessageTag.RowsReply =>
             new RowsReply(Id(ref from), GroupReport.Read(ref from), Page(ref from, Row), from.Bool()),
+        MessageTag.MarkReport => new MarkReport(Id(ref from), from.Fixed64(), from.Number(), from.Bool()),
+        MessageTag.MarkReply => new MarkReply(Id(ref from), from.Fixed64(), from.Number()),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
         MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),

@@ -25,10 +25,12 @@ internal sealed class NodeMachines(
     public required Func<TimeSpan> MonotonicTime { private get; init; }
 
     /// <exception cref="StoreFailedException">The node's metadata cannot be read.</exception>
-    public ClusterViewManager CreateViewManager()
+    public ClusterViewManager CreateViewManager(bool isRestoring)
     {
         store.SetPartitionCount(founding.PartitionCount);
-        return new ClusterViewManager(self, founding, store, settings, entropy);
+        var manager = new ClusterViewManager(self, founding, store, settings, entropy);
+        if (isRestoring) manager.Membership.AwaitImport();
+        return manager;
     }
 
     public Coordinator CreateCoordinator(ContextCodec contexts) =>

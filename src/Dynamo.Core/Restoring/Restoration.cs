@@ -15,6 +15,7 @@ namespace Dynamo.Core;
 /// than the backup, the records are merged like any replica write. Until the restore ends, this node vetoes all reaping
 /// (<see cref="ReapStage.IdleSync"/>), so no removal can happen between the check and the merge. If the ring has
 /// changed since the backup, its new owners may not know of earlier removals, so every partition is skipped.
+/// Consistent rows need no such check, and are copied first (<see cref="ConsistentImport"/>).
 /// Source: none; Dynamo (SOSP 2007) does not discuss backups.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -22,11 +23,13 @@ public sealed class Restoration
 {
     private const int PageKeys = 64;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(5);
     private readonly NodeId _self;
     private readonly INodeStore _backup;
     private readonly Func<RequestId> _nextId;
     private readonly BackupMark? _mark;
     private readonly RestorePages _pages;
+    private readonly ConsistentImport? _import;
     private readonly int _partitionCount;
     private readonly SortedDictionary<int, bool> _isRestorable = [];
     private readonly SortedDictionary<ulong, ReplicaPut> _pendingPuts = [];
@@ -36,10 +39,18 @@ public sealed class Restoration
     private ulong _latestRemoval;
     private long _restoredCount;
     private ClusterView? _view;
+    private Instant _allReachableSince = Instant.Never;
 
     /// <summary>Creates a restore. Responses to the ids from <paramref name="nextId"/> must be routed to it.</summary>
     public Restoration(NodeId self, INodeStore backup, Func<RequestId> nextId)
+        : this(self, backup, nextId, store: null)
     {
+    }
+
+    /// <summary>Creates a restore that also copies consistent rows, if it is given the node's store.</summary>
+    internal Restoration(NodeId self, INodeStore backup, Func<RequestId> nextId, INodeStore? store)
+    {
+        if (store is not null) _import = new ConsistentImport(backup, store, nextId);
         _self = self;
         _backup = backup;
         _nextId = nextId;
@@ -56,8 +67,15 @@ public sealed class Restoration
 
     public RestoreProgress Progress => new(
         IsOver, _partitionCount, IsOver ? 0 : _pages.PartitionsLeft,
-        _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount,
-        IsOver ? "" : string.Join(", ", _pendingChecks.Values.Distinct()));
+        _isRestorable.Values.Count(static isRestorable => !isRestorable), _restoredCount + (_import?.Imported ?? 0),
+        IsOver ? "" : string.Join(", ", MayLackRing ? Unreachable : _pendingChecks.Values.Distinct()));
+
+    private bool IsSameRing => _mark?.Node == _self && _mark.Ring == BackupMark.RingOf(_view!);
+
+    // The node may have learned the membership from a member that has lost its disk too, and knows only the first ring.
+    private bool MayLackRing => _view is { Rings.Settled.Number: 0, Peers.IsEmpty: false } && !IsSameRing;
+
+    private IEnumerable<NodeId> Unreachable => _view!.Peers.Where(peer => !_view.IsReachable(peer));
 
     public void OnView(ClusterView view) => _view = view;
 
@@ -95,13 +113,22 @@ public sealed class Restoration
         if (_pendingChecks.Count == 0 && _pendingPuts.Count == 0) Advance(now, effects);
     }
 
+    /// <summary>Handles the result of a write. A failed one is repeated after a delay.</summary>
+    internal void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
+    {
+        if (_import?.OnWritten(id, result) == true) Advance(now, effects);
+    }
+
     private void Advance(Instant now, Effects effects)
     {
         Deadline = now + RetryInterval;
-        // The owners are unknown while the ring is changing or this node has not learned it yet.
-        if (_view is not { SelfIndex: >= 0, Other: null } || _view.Rings is { IsAsking: true } or { NotServingError: not null }) return;
+        if (_view is null || !KnowsRing(now)) return;
         try
         {
+            if (!ImportConsistentRows(effects)) return;
+
+            // The owners are unknown while the ring is changing.
+            if (_view is not { SelfIndex: >= 0, Other: null } || _view.Rings is { NotServingError: not null }) return;
             while (!IsOver && _pendingChecks.Count == 0 && _pendingPuts.Count == 0)
             {
                 if (_page.IsEmpty) _page = _pages.Next(PageKeys);
@@ -121,10 +148,28 @@ public sealed class Restoration
         }
     }
 
+    private bool KnowsRing(Instant now)
+    {
+        if (_view!.Rings is { IsAsking: true } or { TakesPart: false }) return false;
+        if (!MayLackRing) return true;
+        _allReachableSince = Unreachable.Any() ? Instant.Never : Instant.Min(_allReachableSince, now);
+        return _allReachableSince != Instant.Never && now - _allReachableSince >= GossipTime;
+    }
+
+    // Returns whether the import has finished. The notice is repeated in case its receiver has restarted.
+    private bool ImportConsistentRows(Effects effects)
+    {
+        if (_import is null) return true;
+        _import.Advance(_view!, IsSameRing, effects);
+        if (_import.IsDone && _view!.VoterId == 0) effects.Send(_self, new ConsistentRowsImported());
+        return _import.IsDone;
+    }
+
     private void CheckPartition(PartitionId partition, Effects effects)
     {
-        (_checkedPartition, _latestRemoval) = (partition, 0);
-        if (_mark is null || _mark.Node != _self || _mark.Ring != BackupMark.RingOf(_view!))
+        _checkedPartition = partition;
+        _latestRemoval = 0;
+        if (!IsSameRing)
         {
             _isRestorable[partition.Index] = false;
             return;
@@ -152,7 +197,6 @@ public sealed class Restoration
     {
         foreach (var row in _page)
         {
-            // A restored node is a new voter, and copies its consistent rows from the other voters.
             if (!_isRestorable[row.Partition.Index] || ConsistentRow.Is(row.Key, row.Record)) continue;
             foreach (var owner in OwnersOf(row))
             {

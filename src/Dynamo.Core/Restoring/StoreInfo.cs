@@ -16,6 +16,11 @@ public sealed record StoreInfo(string? Id, bool IsRefilling)
     /// <summary>The metadata entry that holds the id, followed by the number of the node's latest start.</summary>
     internal const string IdCell = "identity";
 
+    private const string RollbackCell = "rolled-back-at";
+
+    /// <summary>The time at which the node last detected that this store had been rolled back, or null.</summary>
+    internal Instant? RolledBackAt { get; init; }
+
     /// <summary>Returns the state of a store.</summary>
     public static StoreInfo Of(INodeStore store) => Of(store.Cell);
 
@@ -24,7 +29,20 @@ public sealed record StoreInfo(string? Id, bool IsRefilling)
     {
         var reader = new WireReader(cell(IdCell) is { } bytes ? bytes.Span : default);
         var id = reader.Fixed64();
-        return new StoreInfo(reader.Failed ? null : $"{id:x16}", cell(RefillCell) is { Length: > 0 });
+        var rollback = new WireReader(cell(RollbackCell).GetValueOrDefault().Span);
+        var rolledBackAt = new Instant(rollback.Signed());
+        return new StoreInfo(reader.Failed ? null : $"{id:x16}", cell(RefillCell) is { Length: > 0 })
+        {
+            RolledBackAt = rollback.Failed ? null : rolledBackAt,
+        };
+    }
+
+    /// <summary>Returns the change that records <see cref="RolledBackAt"/>.</summary>
+    internal static StoreChange.PutCell RecordRollback(Instant at)
+    {
+        var writer = new WireWriter();
+        writer.Signed(at.Microseconds);
+        return new StoreChange.PutCell(RollbackCell, writer.ToArray());
     }
 
     /// <summary>Returns the change that records a store id and the number of the node's latest start.</summary>

@@ -71,6 +71,8 @@ internal static class AdminEndpoints
             json.WriteString("asking", status.Asking.Length == 0 ? null : status.Asking);
             json.WriteString("clock", DateTime.UtcNow);
             json.WriteString("clock_doubt", status.ClockDoubt.Length == 0 ? null : status.ClockDoubt);
+            if (status.Store.RolledBackAt is { } rolledBackAt)
+                json.WriteString("rolled_back_at", DateTime.UnixEpoch.AddTicks(rolledBackAt.Microseconds * 10));
             json.WriteString("store_id", status.Store.Id);
             json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);

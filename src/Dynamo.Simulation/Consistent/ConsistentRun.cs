@@ -13,13 +13,15 @@ internal sealed class ConsistentRun
     private readonly ConsistentWorkload _workload;
     private readonly MajorityLoss _loss;
     private readonly MaintenanceOperator _maintenance;
+    private readonly StoreRollback _rollback;
 
     private ConsistentRun(Simulator simulator)
     {
         _simulator = simulator;
         _simulator.Invariants = new ConsensusInvariants(simulator);
         _groups = new ConsensusMonitor(simulator);
-        _faults = new FaultInjector(simulator, _groups.TryDamage);
+        _rollback = new StoreRollback(simulator, _groups.TryDamage);
+        _faults = new FaultInjector(simulator, node => !_rollback.IsUndetected && _groups.TryDamage(node));
         _workload = new ConsistentWorkload(simulator);
         _loss = new MajorityLoss(simulator, _workload);
         _maintenance = new MaintenanceOperator(simulator);
@@ -49,6 +51,7 @@ internal sealed class ConsistentRun
             Consistent = new ConsistentCoverage(history, run._groups.HighestEpoch, run._groups.Damaged, run._loss.WasAccepted)
             {
                 DisksReplaced = run._maintenance.DisksReplaced,
+                Rollbacks = run._rollback.Count,
             },
             VirtualTime = TimeSpan.FromMicroseconds(run._simulator.Now),
             WallTime = clock.Elapsed,
@@ -64,6 +67,7 @@ internal sealed class ConsistentRun
         _simulator.Run(Second);
         if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {_groups.Describe()}.";
         _faults.Start();
+        _rollback.Start();
         var finished = _workload.Run(Environment.Operations);
         _faults.HealAll();
         if (!finished) return "Clients are still waiting for a response after an hour.";
@@ -105,11 +109,18 @@ internal sealed class ConsistentRun
     // Deletes the keys or lets them expire unread, waits until no row is left, and creates them again.
     private string? RemoveEveryKey()
     {
+        var ring = _simulator.Ring;
+        var owner = _simulator.NodeOf(ring.PreferenceList(ring.PartitionOf(ConsistentWorkload.KeyOf(_workload.Keys[0])), 1)[0]);
+        _rollback.TakeSnapshot(owner);
+
         // A value that got its expiry time from a clock that had jumped ahead would outlive the run.
         var expires = Environment.LongestTtl > TimeSpan.Zero && !HasClockFaults;
         if ((expires ? OnEveryKey(RegisterAction.Put, ttl: Second) : OnEveryKey(RegisterAction.Delete)) is { } failure) return failure;
         if (!_simulator.Poll(() => !_groups.Rows.Any()))
             return $"Rows are left {LivenessLimit / Second} s after their keys were removed: {string.Join(", ", _groups.Rows)}.";
+
+        // No tombstone is left to override the values in the snapshot.
+        if (_rollback.TryRollBack(owner)) _simulator.Run(2 * Second);
         return OnEveryKey(RegisterAction.Get) ?? OnEveryKey(RegisterAction.Put);
     }
 
@@ -138,4 +149,7 @@ internal sealed record ConsistentCoverage(
 {
     /// <inheritdoc cref="MaintenanceOperator.DisksReplaced"/>
     public int DisksReplaced { get; init; }
+
+    /// <summary>The number of times that a store was rolled back to a snapshot.</summary>
+    public int Rollbacks { get; init; }
 }

@@ -374,6 +374,13 @@ internal sealed class SimulatedDisk : INodeStore
         return lost;
     }
 
+    /// <summary>Replaces the contents of a stopped node's disk with a snapshot.</summary>
+    public void Replace(StoreImage snapshot)
+    {
+        _image = snapshot;
+        _corruptValues.Clear();
+    }
+
     /// <summary>Returns a backup of the durable data, without leases.</summary>
     public SimulatedDisk Copy(int partitions, BackupMark mark)
     {

@@ -49,6 +49,19 @@ internal sealed class StoreImage
             foreach (var key in rows.KeysAfter(null)) yield return (key, rows.Find(key)!.Stored.Record.Clock, owner);
     }
 
+    /// <summary>Returns an independent copy, including any corrupt rows.</summary>
+    public StoreImage Clone()
+    {
+        var copy = new StoreImage();
+        foreach (var partition in Partitions)
+            foreach (var key in KeysOf(partition, null)) copy.SetRecord(partition, key, Record(partition, key));
+        foreach (var owner in HintOwners)
+            foreach (var key in HintKeysOf(owner, null)) copy.SetHint(owner, key, Hint(owner, key));
+        foreach (var (partition, lease) in _leases) copy._leases.Add(partition, lease);
+        foreach (var (name, bytes) in _cells) copy._cells.Add(name, bytes);
+        return copy;
+    }
+
     /// <summary>Returns the current contents of the row that a change affects, for <see cref="Restore"/>.</summary>
     public object? Before(StoreChange change) => change switch
     {

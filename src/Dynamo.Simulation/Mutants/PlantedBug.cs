@@ -168,6 +168,8 @@ public sealed class PlantedBug
             static _ => new KeepVoterId()),
         new("ignore-groups", FaultProfile.Consistent, "it counts as safe to stop a node while groups are still being copied",
             static _ => new IgnoreGroups()),
+        new("miss-rollback", FaultProfile.Consistent, "a store that was rolled back to a snapshot keeps its voter id",
+            static _ => new MissRollback()),
         new("ignore-damage", FaultProfile.Consistent, "a voter treats a corrupt row as missing and keeps voting",
             static _ => new IgnoreDamage()),
     ];

@@ -107,6 +107,15 @@ public sealed class CorruptKeyTests : IDisposable
         var (now, effects) = (_cluster.Cluster.Now, new Effects());
         var machine = new ConsensusMachine(_voter, store, NodeSettings.Standard, entropy: 1);
         machine.OnView(_cluster.Cluster.Machine(_voter).View!, now, effects);
+        CompleteWrites();
+        foreach (var (peer, sent) in effects.List.OfType<Effect.Send>().ToList())
+        {
+            // The peer confirms the voter's mark, and reports its own.
+            var report = (MarkReport)sent;
+            machine.OnMessage(peer, new MarkReply(report.Id, report.VoterId, report.Mark), now, effects);
+            machine.OnMessage(peer, report with { Id = RequestId.None }, now, effects);
+        }
+
         machine.OnTime(now, effects);
         CompleteWrites();
         beforeMessage?.Invoke();

@@ -13,6 +13,7 @@ public class WireTagTests
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
+        typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported),
     ];
 
     [Fact]
@@ -58,6 +59,7 @@ public class WireTagTests
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151"
+            + " MarkReport=180 MarkReply=181"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211",
@@ -103,6 +105,9 @@ public class WireTagTests
             new AcceptLoss(default, "t", default),
             new RowDamaged(default, null),
             new VoterRestarted(default),
+            new HeldMessage(default, new Ping(0)),
+            new RollbackDetected(1, default, default),
+            new ConsistentRowsImported(),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

@@ -12,6 +12,7 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
     private readonly Dictionary<NodeId, GroupRole> _roles = [];
     private readonly Dictionary<NodeId, bool> _isSource = [];
     private int _repeats;
+    private Instant _rolesFreshUntil;
 
     private bool IsWaiting =>
         group.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing or GroupRole.Resigned
@@ -62,6 +63,14 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
 
     public void Review()
     {
+        // A voter that reported itself active may have lost its store since, so old reports are requested again.
+        if (group.Role == GroupRole.Retired && Node.Now >= _rolesFreshUntil && AreVotersIndependent())
+        {
+            _roles.Clear();
+            _repeats = 0;
+            _rolesFreshUntil = Node.Now + MaxInterval;
+        }
+
         if (group.Role == GroupRole.Retired && AreVotersIndependent())
             group.ChangeRole(group.State.WithRole(GroupRole.Discarding, isSource: false));
         else if (Recipients.Any())

@@ -103,13 +103,17 @@ internal sealed record GroupState(
         var state = Decode(bytes.Span)
             ?? throw new StoreFailedException($"The metadata entry '{type.GroupCell(partition)}' is invalid.");
 
-        // A restored store has forgotten later votes. Its rows are kept in case an administrator accepts a loss.
+        // A store with a new id has forgotten later votes. Its rows are kept in case an administrator accepts a loss.
         return state.VoterId == self.Id ? state : new GroupState(self.Id, state.Report with
         {
             Role = state.Report.Role == GroupRole.None ? GroupRole.None : GroupRole.Retired,
             IsSource = false,
         });
     }
+
+    /// <summary>Returns the state of a group whose rows come from a backup. No store has the voter id 0.</summary>
+    public static GroupState Retired(GroupConfiguration configuration) =>
+        new(VoterId: 0, new GroupReport(configuration, GroupRole.Retired, IsSource: false));
 
     /// <summary>Decodes an entry, or returns null if it is invalid.</summary>
     public static GroupState? Decode(ReadOnlySpan<byte> bytes)

@@ -10,9 +10,9 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
 
     private bool IsCurrent => ReferenceEquals(_report, group.State.Report);
 
-    // A voter of the previous epoch may have the last intact copy of a value, which accepting a loss would recover.
+    // The rows, even those of a backup, may hold the last intact copy of a value, which accepting a loss would recover.
     private bool MustKeepRows => _report is { Role: GroupRole.Clearing, IsSource: false } && _cursor is null
-        && _report.Configuration.Sources.Contains(Node.Self) && !group.Peers.AreRowsDispensable();
+        && !group.Peers.AreRowsDispensable();
 
     public override void OnTimer()
     {

@@ -26,6 +26,9 @@ internal sealed class MessageInvariants(
             case PaxosRead read:
                 Note(read.Id, read.Key, read.Epoch);
                 break;
+            case MarkReport report when report.Mark > StoreRollback.MarksOf(from.Disk.Durable, to).Own:
+                violate(from, $"reported the mark {report.Mark} to {to.Name} without having stored it");
+                break;
             case RowsGet get:
                 _requests[(from.Name, to.Name, get.Id)] = new Request(get, Key: null, SealedOn: null);
                 break;
@@ -75,6 +78,7 @@ internal sealed class MessageInvariants(
 
     private void CheckVote(SimulatedNode voter, Key key, Request request, PaxosReply vote)
     {
+        if (stores.IsRolledBack(voter)) violate(voter, $"voted on {key} under the voter id of a rolled-back store");
         if (request.SealedOn == voter.Disk.Durable) violate(voter, $"voted on {key} in an epoch that it had sealed");
         if (request.Message is PaxosPrepare prepare && !stores.HasPromised(voter, key, prepare.Ballot))
             violate(voter, $"promised {prepare.Ballot} for {key} without storing the promise");

@@ -12,6 +12,10 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     private readonly Dictionary<(Voter Voter, PartitionId Partition), int> _activeEpochs = [];
     private readonly HashSet<(NodeId Node, Key Key, Ballot Ballot)> _promised = [], _accepted = [];
     private readonly HashSet<(NodeId Node, PartitionId Partition, GroupReport Report)> _reports = [];
+    private readonly HashSet<ulong> _rolledBackIds = [];
+
+    /// <summary>Returns whether a node's store has a voter id under which it was rolled back.</summary>
+    public bool IsRolledBack(SimulatedNode node) => _rolledBackIds.Contains(StoreRollback.VoterIdOf(node.Disk.Durable));
 
     /// <summary>Returns whether a node has ever made a promise durable.</summary>
     public bool HasPromised(SimulatedNode node, Key key, Ballot ballot) => _promised.Contains((node.Name, key, ballot));
@@ -27,6 +31,7 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     public void Forget(SimulatedNode node)
     {
         _stores.Remove(node.Name);
+        _rolledBackIds.Add(StoreRollback.VoterIdOf(node.Disk.Durable));
         foreach (var key in _activeEpochs.Keys.Where(key => key.Voter.Node == node.Name).ToList())
             _activeEpochs.Remove(key);
     }

@@ -1,0 +1,134 @@
+using Dynamo.Storage;
+using static Dynamo.Core.Tests.ConsistentCluster;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>Accepting a loss recovers the consistent keys that only restored backups hold.</summary>
+public sealed class ConsistentRestoreTests
+{
+    private static readonly Key[] Keys = [.. Enumerable.Range(0, 40).Select(static i => KeyOf($"k{i}"))];
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60)]
+    public void Writes_that_two_restored_backups_hold_are_recovered(int secondsUntilTheSurvivorStarts)
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        PutAll(c, first, "old");
+        c.Cluster.Kill(survivor);
+        c.Run(5);
+        PutAll(c, first, "new");
+        var (one, two) = (c.Cluster.TakeBackup(first), c.Cluster.TakeBackup(second));
+
+        Restore(c, first, one);
+        Restore(c, second, two);
+        c.Run(secondsUntilTheSurvivorStarts);
+        c.Cluster.Start(survivor);
+        c.Run(60);
+
+        Assert.False(c.Cluster.Get(survivor, Keys[0]).IsSuccess);
+        AcceptLoss(c, survivor);
+        Assert.All(Keys, key => Assert.Equal("new", c.Read(survivor, key)));
+    }
+
+    [Fact]
+    public void Restored_rows_are_kept_if_a_voter_that_was_active_is_restored_next()
+    {
+        var c = new ConsistentCluster();
+        var (first, second, survivor) = (c.Owners[0], c.Owners[1], c.Owners[2]);
+        PutAll(c, first, "old");
+        var older = c.Cluster.TakeBackup(second);
+        c.Cluster.Kill(survivor);
+        c.Run(5);
+        PutAll(c, first, "new");
+
+        Restore(c, first, c.Cluster.TakeBackup(first));
+        c.Run(20);
+        Restore(c, second, older);
+        c.Cluster.Start(survivor);
+        c.Run(60);
+
+        AcceptLoss(c, survivor);
+        Assert.All(Keys, key => Assert.Equal("new", c.Read(survivor, key)));
+    }
+
+    [Fact]
+    public void A_new_voter_keeps_its_old_rows_while_the_group_may_need_them()
+    {
+        var c = new ConsistentCluster(nodes: 4);
+        var (key, partition) = (ConsistentCluster.Key, c.Cluster.Ring.PartitionOf(ConsistentCluster.Key));
+        var outsider = c.Cluster.Nodes.Except(c.Owners).Single();
+        c.Put(c.Owners[0], "a");
+        var row = new StoreChange.PutRecord(partition, key, c.RowAt(c.Owners[0]).ToStored());
+        var configuration = c.ReportAt(c.Owners[0], partition)!.Configuration;
+        foreach (var owner in c.Owners) c.Cluster.Kill(owner);
+
+        // The node has the row from a backup, and is named a voter although none of the sources is left.
+        c.Cluster.Store(outsider).Enqueue([row], static _ => { });
+        var voter = new Voter(outsider, c.Cluster.Machine(outsider).View!.VoterId);
+        var next = configuration.Successor(configuration.RingNumber, configuration.Voters.SetItem(0, voter));
+        var report = new GroupReport(next, GroupRole.None, IsSource: false);
+        c.Cluster.DeliverAsSent(outsider, outsider, new GroupStatus(new(ConsistentCluster.Type, partition), report, false));
+        c.Run(30);
+
+        Assert.Equal(GroupRole.Clearing, c.ReportAt(outsider, partition)!.Role);
+        Assert.True(c.RowAt(outsider).Exists);
+    }
+
+    [Fact]
+    public void Unreplicated_keys_are_recovered_and_can_be_written_again()
+    {
+        var c = new ConsistentCluster(nVal: 1);
+        var (lost, other) = (c.Cluster.Nodes[1], c.Cluster.Nodes[0]);
+
+        // Each round raises the epoch beyond any that the other members know of from being voters.
+        foreach (var text in new[] { "a", "b", "c" })
+        {
+            PutAll(c, other, text);
+            Restore(c, lost, c.Cluster.TakeBackup(lost));
+            c.Run(10);
+            AcceptLoss(c, other);
+            Assert.All(Keys, key => Assert.Equal(text, c.Read(other, key)));
+        }
+    }
+
+    [Fact]
+    public void A_restart_with_the_backup_still_staged_does_not_import_it_again()
+    {
+        var c = new ConsistentCluster();
+        var restored = c.Owners[1];
+        c.Put(c.Owners[0], "old");
+        c.Run(1);
+        var backup = c.Cluster.TakeBackup(restored);
+        Restore(c, restored, backup);
+        c.Settle();
+        c.Put(c.Owners[0], "new");
+        c.Run(1);
+        var (row, voterId) = (c.RowAt(restored).Accepted, c.Cluster.Machine(restored).View!.VoterId);
+
+        c.Cluster.Kill(restored);
+        c.Cluster.Start(restored, backup);
+        c.RunUntil(() => c.Cluster.Machine(restored).Restore!.IsOver);
+
+        Assert.Equal((row, voterId), (c.RowAt(restored).Accepted, c.Cluster.Machine(restored).View!.VoterId));
+    }
+
+    private static void PutAll(ConsistentCluster c, NodeId at, string text)
+    {
+        foreach (var key in Keys) c.Put(at, text, key);
+        c.Run(1);
+    }
+
+    private static void Restore(ConsistentCluster c, NodeId node, MemoryEngine backup)
+    {
+        c.Cluster.Kill(node, wipe: true);
+        c.Cluster.Start(node, backup);
+    }
+
+    private static void AcceptLoss(ConsistentCluster c, NodeId at)
+    {
+        Assert.IsType<Stored>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
+        c.Settle();
+    }
+}
