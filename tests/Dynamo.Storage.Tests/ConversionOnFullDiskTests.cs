@@ -5,43 +5,72 @@ using static Dynamo.Storage.Tests.Samples;
 namespace Dynamo.Storage.Tests;
 
 /// <summary>A conversion must keep its source until the result is complete.</summary>
+[Trait("Speed", "Slow")]
 public sealed class ConversionOnFullDiskTests : IDisposable
 {
-    private const int Keys = 100, ValueBytes = 20_000, DataBytes = Keys * ValueBytes;
+    // Large enough for SQLite to reuse its write-ahead log, so that commits still succeed when checkpoints fail.
+    private const int Keys = 60, ValueBytes = 400_000, DataBytes = Keys * ValueBytes;
 
     private readonly PersistenceFixture _store = new();
+    private readonly TempFolder _disk = new();
 
-    public void Dispose() => _store.Dispose();
+    public void Dispose()
+    {
+        _store.Dispose();
+        _disk.Dispose();
+    }
 
     [TmpfsFact]
-    public async Task A_switch_in_either_direction_on_a_nearly_full_disk_loses_nothing()
+    public async Task A_switch_to_SQLite_on_a_nearly_full_disk_fails_or_keeps_every_row()
     {
-        Assert.True(TmpfsFactAttribute.Run("mount", "-t", "tmpfs", "-o", "size=32m", "dynamo-test", _store.Folder));
+        Assert.True(TmpfsFactAttribute.Run("mount", "-t", "tmpfs", "-o", "size=1m", "dynamo-test", _disk.Path));
         try
         {
-            using (var sqlite = SqliteEngine.Open(_store.Options.Storage))
-                for (var i = 0; i < Keys; i++) sqlite.Store(Put(KeyOf(i), StoredBytes(1, new byte[ValueBytes])));
+            // The journal is on another disk, as with a database server.
+            var options = _store.SharedWith(_disk);
+            using (var engine = PersistenceFixture.Open(options))
+                engine.Store([.. Enumerable.Range(0, Keys).Select(static i => Put(KeyOf(i), Large(), PartitionOf(i)))]);
 
-            LeaveFree(DataBytes / 2);
-            Assert.Throws<StorageOpenException>(_store.Open);
-            LeaveFree(DataBytes * 8);
-            using (var imported = _store.Open()) AssertComplete(imported);
+            var failures = 0;
+            for (var size = DataBytes * 5 / 4; PersistenceStartup.HoldsDataOf(_disk.Path); size += DataBytes / 6)
+            {
+                Assert.InRange(size, 0, DataBytes * 3);
+                Assert.True(TmpfsFactAttribute.Run("mount", "-o", $"remount,size={size}", _disk.Path));
+                if (await Record.ExceptionAsync(() => PersistenceStartup.ConvertToSqlite(options)) is not { } error) continue;
+                Assert.Contains("is full", Assert.IsType<StorageOpenException>(error).Message);
+                failures++;
+            }
 
-            // The copy's write-ahead log fits, but its checkpoint does not.
-            LeaveFree(DataBytes * 7 / 4);
-            var error = await Assert.ThrowsAsync<StorageOpenException>(
-                () => PersistenceStartup.ConvertToSqlite(_store.Options));
-            Assert.Contains("is full", error.Message);
-            Assert.True(PersistenceStartup.HoldsDataOf(_store.Folder));
-
-            LeaveFree(DataBytes * 4);
-            await PersistenceStartup.ConvertToSqlite(_store.Options);
-            using var converted = SqliteEngine.Open(_store.Options.Storage);
-            AssertComplete(converted);
+            Assert.True(TmpfsFactAttribute.Run("mount", "-o", $"remount,size={DataBytes * 3}", _disk.Path));
+            using var converted = SqliteEngine.Open(_disk.Options);
+            Assert.All(Enumerable.Range(0, Keys), i =>
+                Assert.Equal(ValueBytes, TextOf(converted.Read(PartitionOf(i), KeyOf(i)))?.Length));
+            Assert.NotEqual(0, failures);
         }
         finally
         {
-            TmpfsFactAttribute.Run("umount", "--lazy", _store.Folder);
+            TmpfsFactAttribute.Run("umount", "--lazy", _disk.Path);
+        }
+    }
+
+    [TmpfsFact]
+    public void A_switch_from_SQLite_on_a_nearly_full_disk_keeps_the_store()
+    {
+        Assert.True(TmpfsFactAttribute.Run("mount", "-t", "tmpfs", "-o", "size=6m", "dynamo-test", _disk.Path));
+        try
+        {
+            for (var i = 0; i < 10; i++)
+                using (var sqlite = SqliteEngine.Open(_disk.Options)) sqlite.Store(Put(KeyOf(i), Large()));
+
+            Assert.Throws<StorageOpenException>(() => PersistenceFixture.Open(_store.Options with { Storage = _disk.Options }));
+
+            Assert.True(TmpfsFactAttribute.Run("mount", "-o", "remount,size=16m", _disk.Path));
+            using var kept = SqliteEngine.Open(_disk.Options);
+            Assert.All(Enumerable.Range(0, 10), i => Assert.Equal(ValueBytes, TextOf(kept.Read(P0, KeyOf(i)))?.Length));
+        }
+        finally
+        {
+            TmpfsFactAttribute.Run("umount", "--lazy", _disk.Path);
         }
     }
 
@@ -61,15 +90,9 @@ public sealed class ConversionOnFullDiskTests : IDisposable
         Assert.Contains("damaged", Assert.Throws<IOException>(() => FinishedDatabase.VerifyAndSync(path)).Message);
     }
 
-    private static void AssertComplete(IStorageEngine engine) =>
-        Assert.All(Enumerable.Range(0, Keys), i => Assert.Equal(ValueBytes, TextOf(engine.Read(P0, KeyOf(i)))?.Length));
+    private static Core.StoredRecord Large() => StoredBytes(1, new byte[ValueBytes]);
 
-    private void LeaveFree(long bytes)
-    {
-        var filler = Path.Combine(_store.Folder, "filler");
-        File.Delete(filler);
-        File.WriteAllBytes(filler, new byte[DiskSpace.Free(_store.Folder)!.Value - bytes]);
-    }
+    private static Core.PartitionId PartitionOf(int key) => new(key / 3);
 
     /// <summary>A test that is skipped unless this process may mount a tmpfs.</summary>
     [AttributeUsage(AttributeTargets.Method)]

@@ -102,6 +102,19 @@ internal sealed class BackupStores : INodeStore, IDisposable
         return found;
     }
 
+    /// <summary>Returns, for each partition, the states that the backups have in a consistent type's group.</summary>
+    public IEnumerable<IReadOnlyList<BackedUpVoter>> GroupsOf(string type)
+    {
+        var ids = Each(static store => new WireReader(store.Cell(VoterIdentity.MetadataName).GetValueOrDefault().Span).Fixed64());
+        return Enumerable.Range(0, _partitionCount).Select(IReadOnlyList<BackedUpVoter> (partition) =>
+        [
+            .. from backup in Each(store => store.Cell(ConsistentType.GroupCell(type, new PartitionId(partition)))).Index()
+               let state = backup.Item is { } cell ? GroupState.Decode(cell.Span) : null
+               where state is not null
+               select new BackedUpVoter(new Voter(new NodeId(Manifests[backup.Index].Node), ids[backup.Index]), state),
+        ]);
+    }
+
     /// <summary>Returns the keys that the backups hold as hints; a key may occur several times.</summary>
     public IEnumerable<Key> HintedKeys() =>
         from owner in _hintOwners

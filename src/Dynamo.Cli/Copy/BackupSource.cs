@@ -15,7 +15,9 @@ internal sealed class BackupSource : ICopySource
 
     private readonly string _folder;
     private readonly BackupStores _backups;
+    private readonly Instant _openedAt = CopyClock.Now;
     private readonly Dictionary<(int NVal, QuorumSize W, bool Consistent), DynamoError?> _gaps = [];
+    private readonly Dictionary<string, DynamoError?> _groupGaps = [];
 
     private BackupSource(string folder, BackupStores backups) => (_folder, _backups) = (folder, backups);
 
@@ -96,7 +98,21 @@ internal sealed class BackupSource : ICopySource
             .Select(static page => (IReadOnlyList<byte[]>)[.. page.Select(static key => key.UserName.ToArray())])
             .ToAsyncEnumerable();
 
-    public DynamoError? CheckCompleteness(string type, string? bucket)
+    public DynamoError? CheckCompleteness(string type, string? bucket) => CheckOwners(type, bucket) ?? CheckVoters(type);
+
+    // The cluster may have gone through any number of epochs after its backups.
+    public Task<long> VersionLimit(string type, CancellationToken cancel) => Task.FromResult(VersionLimits.Estimate(
+        _backups.GroupsOf(type).SelectMany(static group => group)
+            .Select(static voter => voter.State.Report.Configuration.Epoch).DefaultIfEmpty().Max(),
+        _openedAt));
+
+    public async Task<IReadOnlyList<ReadResponse>> Read(
+        IReadOnlyList<ReadRequest> requests, ulong stamp, CancellationToken cancel) =>
+        await Task.Run(() => requests.Select(Read).ToArray(), cancel);
+
+    public void Dispose() => _backups.Dispose();
+
+    private DynamoError? CheckOwners(string type, string? bucket)
     {
         var properties = PropertiesOf(type, bucket);
         var quorum = (properties.NVal, properties.W, properties.Consistent);
@@ -108,11 +124,15 @@ internal sealed class BackupSource : ICopySource
             + (gap.Stale > 0 ? " --allow-stale reads stale backups, from which deleted keys may return." : ""));
     }
 
-    public async Task<IReadOnlyList<ReadResponse>> Read(
-        IReadOnlyList<ReadRequest> requests, ulong stamp, CancellationToken cancel) =>
-        await Task.Run(() => requests.Select(Read).ToArray(), cancel);
-
-    public void Dispose() => _backups.Dispose();
+    private DynamoError? CheckVoters(string type)
+    {
+        if (!PropertiesOf(type, null).Consistent) return null;
+        if (_groupGaps.TryGetValue(type, out var known)) return known;
+        var incomplete = _backups.GroupsOf(type).Count(static group => !GroupCoverage.IsComplete(group));
+        return _groupGaps[type] = incomplete == 0 ? null : DynamoError.Precondition(
+            $"Keys may be missing in {incomplete} of {_backups.Coverage.Partitions} partitions, because too few of the "
+            + "backups come from nodes that held them. Back up all nodes again when 'dynamo status' reports no problem.");
+    }
 
     private BucketProperties PropertiesOf(string type, string? bucket) =>
         _backups.Properties.PropertiesOf(bucket is null ? TypedBucket.OfType(type) : TypedBucket.Name(type, bucket));

@@ -10,6 +10,7 @@ internal sealed class CopyRun
     private const int BatchKeys = 256;
 
     private readonly ICopySource _source;
+    private readonly CopyTarget _target;
     private readonly CopyNotes _checkpoint;
     private readonly CopyOptions _options;
     private readonly CopyReport _report;
@@ -22,6 +23,7 @@ internal sealed class CopyRun
     public CopyRun(ICopySource source, CopyTarget target, CopyNotes checkpoint, CopyOptions options, CopyReport report)
     {
         (_source, _checkpoint, _options, _report) = (source, checkpoint, options, report);
+        _target = target;
 
         // The time keeps run numbers increasing even if the checkpoint is lost.
         var last = long.Parse(checkpoint.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
@@ -41,21 +43,43 @@ internal sealed class CopyRun
         foreach (var type in await selection.Types(cancel))
         {
             if (!await _properties.Copy(type, cancel) || !type.IsActive) continue;
-            var checkpointed = _checkpointed.Where(bucket => bucket.Key.Type == type.Name).Select(static bucket => bucket.Key.Name);
-            foreach (var bucket in await selection.Buckets(type, _lister, checkpointed, cancel))
-            {
-                using var keys = new KeySpool();
-                var tally = new CopyTally(bucket);
-                tally.Fail(await _lister.Keys(bucket, keys, cancel));
-                tally.Fail(_source.CheckCompleteness(bucket.Type, bucket.Name));
-                if (keys.IsEmpty && tally.IsComplete && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
-                    && !await _lister.IsConfigured(type, bucket.Name, cancel)) continue;
-                selection.Found(bucket);
-                await Copy(type, bucket, keys, tally, cancel);
-            }
+
+            // Before the keys, so that their copies get higher versions. Afterwards, because the source may move on.
+            var areVersionsRaised = await RaiseVersions(type, cancel);
+            await CopyBuckets(type, selection, cancel);
+            if (areVersionsRaised) await RaiseVersions(type, cancel);
+            if (type.HasGroups && await _source.CheckGroups(type.Name, cancel) is { } gap)
+                _report.Fail(type.Name, gap.Message);
         }
 
         selection.ReportUnmatched();
+    }
+
+    // Versions are fencing tokens, also for keys that the source has deleted and that are therefore never copied.
+    // Returns false if there is nothing to raise, or after reporting an error.
+    private async Task<bool> RaiseVersions(CopyType type, CancellationToken cancel)
+    {
+        if (!type.HasGroups || _options.IsDryRun || _options.IsOwnBackup) return false;
+        if (await _source.VersionLimit(type.Name, cancel) is not (> 0 and var limit)) return false;
+        if (await _target.RaiseVersions(type.Name, limit, cancel) is not { } error) return true;
+        _report.Fail(type.Name, $"Versions and fencing tokens may be lower than in the source. {error}");
+        return false;
+    }
+
+    private async Task CopyBuckets(CopyType type, BucketSelection selection, CancellationToken cancel)
+    {
+        var checkpointed = _checkpointed.Where(bucket => bucket.Key.Type == type.Name).Select(static bucket => bucket.Key.Name);
+        foreach (var bucket in await selection.Buckets(type, _lister, checkpointed, cancel))
+        {
+            using var keys = new KeySpool();
+            var tally = new CopyTally(bucket);
+            tally.Fail(await _lister.Keys(bucket, keys, cancel));
+            tally.Fail(_source.CheckCompleteness(bucket.Type, bucket.Name));
+            if (keys.IsEmpty && tally.IsComplete && !Checkpointed(bucket).Any() && _options.Buckets.Count > 0
+                && !await _lister.IsConfigured(type, bucket.Name, cancel)) continue;
+            selection.Found(bucket);
+            await Copy(type, bucket, keys, tally, cancel);
+        }
     }
 
     private async Task Copy(CopyType type, CopyBucket bucket, KeySpool keys, CopyTally tally, CancellationToken cancel)

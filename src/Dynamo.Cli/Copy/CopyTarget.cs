@@ -119,6 +119,23 @@ internal sealed class CopyTarget : IDisposable
         }
     }
 
+    /// <summary>Makes all later versions of a consistent type exceed a number. Returns the error, or null.</summary>
+    /// <exception cref="CommandFailure">The cluster is unreachable, or cannot accept writes now.</exception>
+    public async Task<string?> RaiseVersions(string type, long above, CancellationToken cancel)
+    {
+        var path = $"{DynamoSource.LimitPathOf(type)}&above={above}";
+        try
+        {
+            return await _retry.Try(token => _node.JsonIfFound(HttpMethod.Post, path, token), cancel) is null
+                ? "Upgrade the target to 0.5.0 or later, and copy again."
+                : null;
+        }
+        catch (CommandFailure failure) when (failure.ExitCode is not (ExitCode.Unreachable or ExitCode.Unavailable))
+        {
+            return failure.Message;
+        }
+    }
+
     public void Dispose() => _node.Dispose();
 
     private async Task Send(HttpMethod method, string path, JsonObject body, CancellationToken cancel) =>

@@ -24,6 +24,9 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
                 : [.. await _target.Buckets(type.Name, cancel), .. targetType.ConfiguredBuckets?.AsEnumerable() ?? []];
             foreach (var bucket in await _selection.Buckets(type, _source, others, cancel))
                 await CompareBucket(type, bucket, cancel);
+            if (!type.HasGroups) continue;
+            foreach (var side in (ICopySource[])[source, target.Reader])
+                if (await side.CheckGroups(type.Name, cancel) is { } gap) report.Fail(type.Name, gap.Message);
         }
 
         // Riak cannot list its types.

@@ -19,6 +19,13 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
     /// <summary>The endpoint that returns whole records.</summary>
     public const string ReadPath = "/admin/versions/read";
 
+    private const string LimitPath = "/admin/versions/limit";
+
+    // A node reads this many keys at once, and an unavailable one takes its whole timeout.
+    private const int ProbesPerRequest = 16;
+
+    private readonly Instant _openedAt = CopyClock.Now;
+
     /// <summary>The cluster's name and address.</summary>
     public string Address =>
         $"{cluster["name"]} at {node.Url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped)}";
@@ -85,6 +92,42 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
 
         return responses;
     }
+
+    // A linearizable read succeeds only if its group has a majority, on nodes of any version.
+    public async Task<DynamoError?> CheckGroups(string type, CancellationToken cancel)
+    {
+        var partitions = (int)cluster["partitions"]!;
+        var probes = Enumerable.Range(0, int.MaxValue).Select(number => Key.Of(type, "dynamo-copy", $"{number}"))
+            .DistinctBy(key => PartitionId.Of(key.Position, partitions)).Take(partitions);
+        foreach (var batch in probes.Select(ReadRequest.Of).Chunk(ProbesPerRequest))
+        {
+            if (Array.Find(await this.ReadWithRetries(batch, 0, cancel), static read => read.IsError) is { } failed)
+                return new DynamoError(
+                    ErrorCode.Unavailable,
+                    $"Keys may be missing, because some partitions have no majority in {Name}. {failed.Error} "
+                    + "Run 'dynamo status' there, and then copy again.");
+        }
+
+        return null;
+    }
+
+    public async Task<long> VersionLimit(string type, CancellationToken cancel)
+    {
+        try
+        {
+            if (await node.JsonIfFound(HttpMethod.Get, LimitPathOf(type), cancel) is { } found) return (long)found["limit"]!;
+        }
+        catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable)
+        {
+            // A group without a majority may have had later epochs than any node remembers.
+        }
+
+        // Nodes before version 0.5.0 have no such endpoint.
+        return VersionLimits.Estimate(knownEpoch: 0, _openedAt);
+    }
+
+    /// <summary>Returns the path of the endpoint for a consistent type's version limit.</summary>
+    public static string LimitPathOf(string type) => $"{LimitPath}?type={Uri.EscapeDataString(type)}";
 
     public void Dispose() => node.Dispose();
 

@@ -36,6 +36,13 @@ internal interface ICopySource : IDisposable
     /// <summary>Explains why the source may lack keys of a bucket or type; null if it is complete.</summary>
     DynamoError? CheckCompleteness(string type, string? bucket) => null;
 
+    /// <summary>Explains why the listings of a consistent type may have lacked keys; null if they were complete.</summary>
+    /// <remarks>Call it after the listings: a majority that is lost during a run stays lost.</remarks>
+    Task<DynamoError?> CheckGroups(string type, CancellationToken cancel) => Task.FromResult<DynamoError?>(null);
+
+    /// <summary>Returns a number that no version of a consistent type exceeds; 0 if the source has no versions.</summary>
+    Task<long> VersionLimit(string type, CancellationToken cancel) => Task.FromResult(0L);
+
     /// <summary>Adds the storage keys for a name: that of a value, of a data type, or both.</summary>
     DynamoError? PartsOf(CopyBucket bucket, byte[] name, ICollection<Key> parts) => bucket.PartsOf(name, parts);
 
@@ -51,6 +58,9 @@ internal sealed record CopyType(string Name, JsonObject Properties)
 {
     /// <summary>Whether its buckets can be used.</summary>
     public bool IsActive { get; init; } = true;
+
+    /// <summary>Whether it is an active consistent type.</summary>
+    public bool HasGroups => IsActive && CopiedProperties.IsConsistent(Properties);
 
     /// <summary>Whether its properties were ever set; null if unknown.</summary>
     public bool? IsConfigured { get; init; }

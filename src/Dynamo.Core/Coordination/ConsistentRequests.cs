@@ -12,7 +12,7 @@ internal static class ConsistentRequests
     /// <summary>Returns the rejection for a request that does not suit its bucket, otherwise null.</summary>
     public static Outcome? Reject(ClientRequest request, ClusterView view)
     {
-        if (request is AcceptLossRequest { Type: var name })
+        if (((request as AcceptLossRequest)?.Type ?? (request as VersionLimitRequest)?.Type) is { } name)
             return view.ConsistentTypes.ContainsKey(name) ? null
                 : view.Rings?.MayLackType(name) == true ? new NotReady(BucketTypes.NotYetKnownMessage(view.Self, name))
                 : new BadRequest($"{name} is not a consistent bucket type.");

@@ -330,6 +330,7 @@ public sealed class Coordinator : INodeMachine
         ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
         AcceptLossRequest accept => new InFlightAcceptLoss(_node, origin, accept),
         SafetyRequest safety => new InFlightSafetySurvey(_node, origin, safety),
+        VersionLimitRequest limit => new InFlightVersionLimit(_node, origin, limit),
         MergeRequest merge => new InFlightMerge(_node, origin, merge),
         ListRequest list => new InFlightListing(_node, origin, list),
         // The host handles the paging steps; only the first reaches the coordinator.
@@ -387,6 +388,7 @@ public sealed class Coordinator : INodeMachine
         PutRequest put => put.Options.Timeout,
         ConsistentWriteRequest write => write.Options.Timeout,
         AcceptLossRequest accept => accept.Timeout,
+        VersionLimitRequest limit => limit.Timeout,
         UpdateRequest update => update.Options.Timeout,
         DeleteRequest delete => delete.Options.Timeout ?? delete.ReadOptions.Timeout,
         IncrementRequest increment => increment.Options.Timeout,

@@ -50,6 +50,7 @@ internal static class MessageTable
         RowsReply => new(Tag.RowsReply, 6, To.Consensus),
         VoterProbe => new(Tag.VoterProbe, 6, To.Consensus),
         VoterProbeReply => new(Tag.VoterProbeReply, 6, To.Consensus),
+        EpochRaise => new(Tag.EpochRaise, EpochRaise.Level, To.Consensus),
         GroupSurvey => new(Tag.GroupSurvey, 6, To.Consensus),
         GroupSurveyReply m when (m.Id.Value & InFlightSafetySurvey.IdBit) != 0 =>
             new(Tag.GroupSurveyReply, 6, To.Coordinator),

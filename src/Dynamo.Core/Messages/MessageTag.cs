@@ -78,6 +78,7 @@ internal enum MessageTag : byte
     ChangesGetReply = 131,
     SummaryGet = 150,
     SummaryGetReply = 151,
+    EpochRaise = 165,
     MarkReport = 180,
     MarkReply = 181,
     VersionAgeGet = 195,

@@ -18,7 +18,7 @@ public static partial class WireCodec
     }
 
     private static bool IsConsensus(MessageTag tag) =>
-        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply
+        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
 
@@ -146,6 +146,10 @@ public static partial class WireCodec
                 to.Fixed64(m.VoterId);
                 to.Bool(m.IsNeeded);
                 break;
+            case EpochRaise m:
+                to.Text(m.Type);
+                to.Count(m.Epoch);
+                break;
             case GroupSurvey m:
                 Id(to, m.Id);
                 Group(to, m.First);
@@ -198,6 +202,7 @@ public static partial class WireCodec
         MessageTag.MarkReply => new MarkReply(Id(ref from), from.Fixed64(), from.Number()),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
+        MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxTypeBytes), from.Count(Ballot.MaxEpoch)),
         MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),
         MessageTag.GroupSurveyReply =>
             new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),

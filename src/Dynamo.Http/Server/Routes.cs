@@ -76,6 +76,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { AccessesKeys = true };
     private readonly Route _mergeVersions = new(Administer, 0, 0, VersionsEndpoint.Merge) { AccessesKeys = true };
     private readonly Route _replaceVersion = new(Administer, 0, 0, VersionReplacement.Run) { AccessesKeys = true };
+    private readonly Route _versionLimit = new(ReadOrAdminister, 0, 0, VersionLimitEndpoint.Run);
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _typeChange = new(Administer, 0, 0, TypeEndpoints.Change);
@@ -138,6 +139,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "versions", "read"] => _readVersions,
         ["admin", "versions", "merge"] => _mergeVersions,
         ["admin", "versions", "replace"] => _replaceVersion,
+        ["admin", "versions", "limit"] => _versionLimit,
         ["admin", "types"] => _types,
         ["admin", "types", "create" or "update" or "activate" or "accept-loss"] => _typeChange,
         ["health", "live"] => _live,

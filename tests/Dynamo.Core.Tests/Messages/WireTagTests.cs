@@ -20,7 +20,7 @@ public class WireTagTests
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
         AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
-        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest)]), WireCases.Requests);
+        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest), typeof(VersionLimitRequest)]), WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
 
@@ -58,7 +58,7 @@ public class WireTagTests
             + " GroupSurvey=116 GroupSurveyReply=117"
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
-            + " SummaryGet=150 SummaryGetReply=151"
+            + " SummaryGet=150 SummaryGetReply=151 EpochRaise=165"
             + " MarkReport=180 MarkReply=181"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"

@@ -32,6 +32,7 @@ internal static class AnyConsensus
         r => new MarkReply(Any.Id(r), r.Next(), r.Next()),
         r => new VoterProbe(Any.Id(r), r.Next()),
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
+        r => new EpochRaise(Group(r).Type, Epoch(r)),
         r => new GroupSurvey(Any.Id(r), Group(r)),
         r => new GroupSurveyReply(Any.Id(r), r.Next(), Any.Many(r, 3, Report)),
     ];
@@ -54,7 +55,13 @@ internal static class AnyConsensus
 
     private static GroupConfiguration? MaybeConfiguration(Prng r) => r.Chance(0.5) ? Configuration(r) : null;
 
-    private static GroupConfiguration Configuration(Prng r) => new(
+    private static GroupConfiguration Configuration(Prng r) => Consecutive(r) switch
+    {
+        { IsForced: false } chosen when r.Chance(0.5) => chosen with { Skipped = Epoch(r) },
+        var other => other,
+    };
+
+    private static GroupConfiguration Consecutive(Prng r) => new(
         Epoch(r), r.Below(100), [.. Enumerable.Range(0, 1 + r.Below(7)).Select(_ => new Voter(Any.Node(r), r.Next()))],
         Any.Many(r, 5, Any.Node), r.Chance(0.5));
 }

@@ -23,6 +23,15 @@ internal sealed record GroupConfiguration(
 {
     private const int MaxSources = ushort.MaxValue;
 
+    // The byte that ends the encoding.
+    private const byte Chosen = 0, Forced = 1, ChosenWithGap = 2;
+
+    /// <summary>The number of unused epochs between this one and the one that chose it. They raise the versions.</summary>
+    public int Skipped { get; init; }
+
+    /// <summary>The epoch whose voters chose this configuration, unless it was forced.</summary>
+    public int PreviousEpoch => Epoch - Skipped - 1;
+
     public int Majority => (Voters.Length / 2) + 1;
 
     /// <summary>The number of sources whose rows together contain every chosen value.</summary>
@@ -52,7 +61,11 @@ internal sealed record GroupConfiguration(
 
         var sources = ImmutableArray.CreateBuilder<NodeId>();
         for (var left = from.Count(MaxSources); left > 0 && !from.Failed; left--) sources.Add(from.Node());
-        return new GroupConfiguration(epoch, ring, voters.DrainToImmutable(), sources.DrainToImmutable(), from.Bool());
+        var kind = from.Count(ChosenWithGap);
+        return new GroupConfiguration(epoch, ring, voters.DrainToImmutable(), sources.DrainToImmutable(), kind == Forced)
+        {
+            Skipped = kind == ChosenWithGap ? from.Count(Ballot.MaxEpoch) : 0,
+        };
     }
 
     public void Write(WireWriter to)
@@ -68,7 +81,8 @@ internal sealed record GroupConfiguration(
 
         to.Count(Sources.Length);
         foreach (var source in Sources) to.Text(source.Name);
-        to.Bool(IsForced);
+        to.Count(IsForced ? Forced : Skipped > 0 ? ChosenWithGap : Chosen);
+        if (!IsForced && Skipped > 0) to.Count(Skipped);
     }
 
     /// <summary>Returns the index of the voter on a node, or -1 if there is none.</summary>
@@ -79,12 +93,12 @@ internal sealed record GroupConfiguration(
         return -1;
     }
 
-    public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters) =>
-        new(Epoch + 1, ringNumber, voters, [.. Nodes]);
+    public GroupConfiguration Successor(int ringNumber, ImmutableArray<Voter> voters, int minEpoch = 0) =>
+        new(Math.Max(Epoch + 1, minEpoch), ringNumber, voters, [.. Nodes]) { Skipped = Math.Max(0, minEpoch - Epoch - 1) };
 
     public bool Equals(GroupConfiguration? other) =>
         other is not null && (Epoch, RingNumber, IsForced) == (other.Epoch, other.RingNumber, other.IsForced)
-        && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources);
+        && Skipped == other.Skipped && Voters.SequenceEqual(other.Voters) && Sources.SequenceEqual(other.Sources);
 
     public override int GetHashCode() => Epoch;
 

@@ -46,7 +46,7 @@ internal sealed record GroupReport(GroupConfiguration Configuration, GroupRole R
     /// happen in an epoch in which the node was a voter, even one that it missed or spent syncing.
     /// </remarks>
     public bool HasRowsFor(GroupConfiguration next, NodeId node) => Role is GroupRole.Active or GroupRole.Syncing
-        && next.Epoch - Configuration.Epoch is 1 or 2 && next.Sources.Contains(node);
+        && next.PreviousEpoch - Configuration.Epoch is 0 or 1 && next.Sources.Contains(node);
 
     public static GroupReport Read(ref WireReader from) =>
         new(GroupConfiguration.Read(ref from), (GroupRole)from.Count((int)GroupRole.Resigned), from.Bool());

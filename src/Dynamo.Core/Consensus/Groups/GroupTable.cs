@@ -77,6 +77,10 @@ internal sealed class GroupTable : ConsensusTask
             case AcceptLoss accept:
                 Node.Send(from, new ForwardReply(accept.Id, LossRecovery.NotLoaded(Node.Self)));
                 break;
+            case EpochRaise raise when IsLoaded && _byType.TryGetValue(raise.Type, out var raised):
+                if (Node.View.FormatLevel < EpochRaise.Level || raise.Epoch > VersionLimits.MaxEpochAt(Node.Now)) break;
+                foreach (var group in raised) group!.Reconfigurer.RaiseEpoch(raise.Epoch);
+                break;
             case RowDamaged { Key: { } key }:
                 Find(key)?.Rows.Verify(key);
                 break;

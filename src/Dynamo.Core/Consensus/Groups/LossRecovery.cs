@@ -11,8 +11,6 @@ internal sealed class LossRecovery(
     ConsensusNode node, ConsistentType type, AcceptLoss request, Dictionary<string, Dictionary<int, int>> unconfirmed)
     : ConsensusTask(node)
 {
-    private static readonly Instant EpochOrigin = new(1_767_225_600_000_000); // 2026-01-01T00:00:00Z
-
     private readonly Instant _deadline = node.Now + request.Remaining;
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
@@ -121,7 +119,7 @@ internal sealed class LossRecovery(
 
         // The next epoch may have been chosen already, and the lost stores may have known later ones. Counting the
         // minutes overtakes those too, so that versions keep growing.
-        var epoch = (int)Math.Clamp((Node.Now - EpochOrigin).TotalMinutes, latest.Epoch + 2, Ballot.MaxEpoch);
+        var epoch = Math.Clamp(VersionLimits.EpochAt(Node.Now), latest.Epoch + 2, Ballot.MaxEpoch);
 
         // An owner that has been declared dead is not surveyed. No store has the id 0.
         var voters = owners.Select(owner => new Voter(owner, _members.GetValueOrDefault(owner)?.VoterId ?? 0));

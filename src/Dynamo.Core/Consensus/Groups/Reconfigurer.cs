@@ -23,6 +23,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     private GroupConfiguration? _value;
     private int _failures, _deferrals;
     private bool _areRoundsRunningOut;
+    private int _minEpoch;
 
     private enum Phase
     {
@@ -54,6 +55,13 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         if (_areRoundsRunningOut) return;
         _areRoundsRunningOut = true;
+        Review();
+    }
+
+    /// <summary>Requests a configuration of at least the given epoch, which is chosen like any other.</summary>
+    public void RaiseEpoch(int epoch)
+    {
+        _minEpoch = Math.Max(_minEpoch, epoch);
         Review();
     }
 
@@ -151,7 +159,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
 
     private void Send(Phase phase, GroupConfiguration? value)
     {
-        Invariant.Holds(value is null || value.Epoch == _ballot.Epoch + 1, "An epoch chooses only its successor.");
+        Invariant.Holds(value is null || value.PreviousEpoch == _ballot.Epoch, "An epoch chooses only its successor.");
         Enter(phase, Node.TimeoutFor(Current) * ConsensusNode.TimeoutFactor(_failures));
         _votes = Node.Broadcast(Current, new ConfigurationVote(NewRequest(), group.Id, _ballot, value));
     }
@@ -172,7 +180,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         if (GroupConfiguration.TargetRingOf(Node.View).Number < Current.RingNumber) return false;
         var owners = group.Owners;
-        return Current.Epoch == 0 || _areRoundsRunningOut || owners.Length != Current.Voters.Length
+        return Current.Epoch < Math.Max(1, _minEpoch) || _areRoundsRunningOut || owners.Length != Current.Voters.Length
             || Current.Voters.Any(voter => !owners.Contains(voter.Node) || MustRejoin(voter));
     }
 
@@ -206,7 +214,8 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
             }
         }
 
-        var target = Current.Successor(GroupConfiguration.TargetRingOf(Node.View).Number, next.MoveToImmutable());
+        var target = Current.Successor(
+            GroupConfiguration.TargetRingOf(Node.View).Number, next.MoveToImmutable(), _minEpoch);
         return confirmed >= target.Majority ? target : null;
     }
 

@@ -1,0 +1,37 @@
+namespace Dynamo.Core;
+
+/// <summary>A node's state in one consensus group, as its backup records it.</summary>
+/// <param name="Voter">The node, and the voter id of its store.</param>
+/// <param name="State">Its state in the group.</param>
+internal readonly record struct BackedUpVoter(Voter Voter, GroupState State)
+{
+    // A store that has changed its id keeps the entries of its former self until each group moves on.
+    private bool IsCurrent => State.VoterId == Voter.Id && State.Report.Configuration.Voters.Contains(Voter);
+
+    /// <summary>Whether it has every value of earlier epochs, and those that it accepted in its own.</summary>
+    public bool IsActive => IsCurrent && State.Report is { Role: GroupRole.Active, Configuration.Epoch: > 0 };
+
+    /// <summary>Whether it is still copying, but has kept everything that it accepted in this and the previous epoch.</summary>
+    public bool IsSyncingSource => IsCurrent && State.Report is { Role: GroupRole.Syncing, IsSource: true };
+}
+
+/// <summary>Decides whether backups contain every value that a consensus group had chosen when they were taken.</summary>
+/// <remarks>
+/// The ring cannot tell: a node whose disk was replaced is an owner at once, but has the keys only once it is active.
+/// </remarks>
+internal static class GroupCoverage
+{
+    /// <summary>Returns whether the backups of a group's voters intersect every majority.</summary>
+    public static bool IsComplete(IReadOnlyList<BackedUpVoter> backups) =>
+        backups.Any(backup => Covers(backups, backup.State.Report.Configuration));
+
+    // Backups differ in age, so a voter that has moved on to a later epoch also counts for an earlier one.
+    private static bool Covers(IReadOnlyList<BackedUpVoter> backups, GroupConfiguration configuration)
+    {
+        var voters = backups.Where(backup => configuration.Voters.Contains(backup.Voter)).ToList();
+        var active = voters.Count(voter => voter.IsActive && voter.State.Report.Configuration.Epoch >= configuration.Epoch);
+        var syncing = voters.Count(voter => voter.IsSyncingSource && voter.State.Report.Configuration.Equals(configuration));
+        return active + syncing > configuration.Voters.Length - configuration.Majority
+            && (active > 0 || syncing >= configuration.SourcesNeeded);
+    }
+}
