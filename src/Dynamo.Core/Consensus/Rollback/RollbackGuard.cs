@@ -158,9 +158,10 @@ internal sealed class RollbackGuard
 
     public void WakeBy(Instant at) => Deadline = Instant.Min(Deadline, at);
 
-    // Client operations and voter ids do not depend on what the sender's store remembers.
+    // These do not depend on what the sender's store remembers. A coordinator may not even have a voter id.
     private bool IsGuarded(NodeId peer, Message message) => peer != Node.Self && !peer.IsNone && IsExchanging
-        && IsEnabled && message is not (ConsistentCall or ConsistentReply or VoterProbe or VoterProbeReply);
+        && IsEnabled && message is not (ConsistentCall or ConsistentReply or VersionAgeGet or VersionAgeReply
+            or GroupSurvey or VoterProbe or VoterProbeReply);
 
     // The barrier ensures that the marks which are read are durable, even if a previous guard has just written some.
     private void AwaitEarlierWrites() => Write([], isDurable =>
