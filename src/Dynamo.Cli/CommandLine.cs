@@ -136,6 +136,7 @@ internal static class CommandLine
         root.Subcommands.Add(RepairCommand.Create(session));
         root.Subcommands.Add(BackupCommand.Create(session));
         root.Subcommands.Add(RestoreCommand.Create(session));
+        root.Subcommands.Add(SalvageCommand.Create(session));
         root.Subcommands.Add(CompactCommand.Create(session));
         root.Subcommands.Add(CopyCommand.Create(session));
         root.Subcommands.Add(DoctorCommand.Create(session));

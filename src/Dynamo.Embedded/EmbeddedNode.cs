@@ -72,6 +72,8 @@ internal sealed class EmbeddedNode : IDisposable
         };
         Telemetry = new NodeTelemetry(
             self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
+        if (store is SqliteEngine { RecoverySummary: { } summary })
+            Telemetry.Say(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", self)));
         Summaries = new SummaryCollector(self, Telemetry.Summarize, (to, message) => network.Send(self, to, message));
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
         Post(now => _node.Start(now, _effects));

@@ -45,6 +45,8 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
                     EventLevel.Info,
                     await PersistenceStartup.ConvertToSqlite(OptionsFor(storage)).ConfigureAwait(false));
             _engine = SqliteEngine.Open(storage);
+            if (_engine is SqliteEngine { RecoverySummary: { } summary })
+                Events.Add(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", config.Node.Self)));
         }
 
         await FormerJournal.MoveInto(storage.Folder, Engine).ConfigureAwait(false);

@@ -18,6 +18,7 @@ public static class EventNames
     public const string StoreFailed = "store_failed";
     public const string StoreRolledBack = "store_rolled_back";
     public const string StoreRecovered = "store_recovered";
+    public const string StoreReplayed = "store_replayed";
     public const string StoreEngineChanged = "store_engine_changed";
     public const string HintsRefused = "hints_refused";
     public const string RecordDamaged = "record_damaged";

@@ -10,7 +10,7 @@ public sealed class UsageTests
     {
         var run = await ToolRun.Of(["simulate", "--mutants", "--json"]);
         var first = System.Text.Json.Nodes.JsonNode.Parse(run.Text)!["mutants"]![0]!;
-        Assert.Equal((0, "drop-hint", "partition"), (run.Code, (string?)first["name"], (string?)first["profile"]));
+        Assert.Equal((0, "drop-hint", "partition"), (run.ExitCode, (string?)first["name"], (string?)first["profile"]));
     }
 
     [Theory]

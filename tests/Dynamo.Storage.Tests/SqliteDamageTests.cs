@@ -104,7 +104,7 @@ public sealed class SqliteDamageTests : IDisposable
     {
         Fill(engine => engine.Store(new StoreChange.PutCell("founding", new byte[] { 1, 2 })));
         Sql("UPDATE cell SET bytes = x'0103'");
-        AssertOpenFails($"{_folder.Database} is damaged: the metadata entry 'founding' fails its checksum.");
+        AssertOpenFails($"{_folder.Database} is damaged: the metadata entry 'founding' fails its checksum. {StoreSalvage.AdviceFor(_folder.Database)}");
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class SqliteDamageTests : IDisposable
     {
         Fill(_ => { });
         Sql("PRAGMA user_version = 99");
-        AssertOpenFails($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this version supports up to 4.");
+        AssertOpenFails($"{_folder.Database} was written by a newer Dynamo: its format is 99, and this version supports up to 5.");
     }
 
     [Fact]

@@ -47,10 +47,8 @@ internal static class BackupStore
     public static string? FindCorruption(string path)
     {
         using var copy = Open(path);
-        if (copy.Number("PRAGMA user_version") == Schema.VersionWithRedoLog) return "it lacks the writes of a redo log";
-        using var check = new Statement(copy.Handle, "PRAGMA quick_check(1)");
-        // The first line names the database, and the last describes the problem.
-        return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
+        if (Schema.HasRedoLog(copy.Number("PRAGMA user_version"))) return "it lacks the writes of a redo log";
+        return copy.FindDamagedPage();
     }
 
     /// <summary>Removes the backup mark, making the copy the node's store.</summary>

@@ -57,6 +57,7 @@ public static class RestoredFolder
                 DiskSync.File(Path.Combine(staging, file.Name));
             }
 
+            DiskSync.Directory(staging);
             if (!wholeCluster)
             {
                 DiskSync.Directory(staging);
@@ -65,6 +66,8 @@ public static class RestoredFolder
                 return manifest;
             }
 
+            // The logs and the watermark of a store that was deleted by hand must not apply to this one.
+            SqliteEngine.Delete(data);
             BackupStore.ConvertToStore(Path.Combine(staging, SqliteEngine.FileName));
             foreach (var file in manifest.Files.OrderBy(static f => f.Name == SqliteEngine.FileName))
                 File.Move(Path.Combine(staging, file.Name), Path.Combine(data, file.Name), overwrite: true);

@@ -35,7 +35,8 @@ internal sealed class Checkpointer : IDisposable
 
     public Checkpointer(string path, SqliteOptions options)
     {
-        (_path, _options) = (path, options);
+        _path = path;
+        _options = options;
         _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-checkpoint" };
         _thread.Start();
     }
@@ -60,7 +61,7 @@ internal sealed class Checkpointer : IDisposable
     {
         if (!_writerMayFinish) return;
         _writerMayFinish = false;
-        _ = raw.sqlite3_wal_checkpoint_v2(connection.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out _, out _);
+        connection.TryCheckpoint();
     }
 
     public void Dispose()

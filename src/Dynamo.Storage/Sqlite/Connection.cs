@@ -10,6 +10,9 @@ internal class Connection : IDisposable
     // to six system calls per transaction.
     private static readonly string? Vfs = OperatingSystem.IsWindows() ? null : "unix-excl";
 
+    // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.
+    private const int NoCheckpointOnClose = 1006;
+
     private readonly List<Statement> _statements = [];
 
     /// <summary>Opens a database; a missing one is created.</summary>
@@ -22,7 +25,8 @@ internal class Connection : IDisposable
         var flags = raw.SQLITE_OPEN_NOMUTEX
             | (readOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE);
         if (!readOnly) PrivateFiles.TryCreateEmpty(path);
-        var code = raw.sqlite3_open_v2(path, out var handle, flags, Vfs);
+        if (options.IgnoresWal) flags |= raw.SQLITE_OPEN_URI;
+        var code = raw.sqlite3_open_v2(options.IgnoresWal ? ImmutableUri(path) : path, out var handle, flags, Vfs);
         Handle = handle;
         try
         {
@@ -64,6 +68,20 @@ internal class Connection : IDisposable
         return statement.Step() ? statement.Number(0) : 0;
     }
 
+    public bool HasTable(string name) => Number($"SELECT COUNT(*) FROM sqlite_master WHERE name = '{name}'") > 0;
+
+    /// <summary>Checks the structure of all pages, and returns the first problem or null.</summary>
+    public string? FindDamagedPage()
+    {
+        using var check = new Statement(Handle, "PRAGMA quick_check(1)");
+        // The first line names the database, and the last describes the problem.
+        return check.Step() && check.Text(0) is not "ok" and var damage ? damage[(damage.LastIndexOf('\n') + 1)..] : null;
+    }
+
+    /// <summary>Sets whether closing the last connection checkpoints and deletes the write-ahead log.</summary>
+    public void CheckpointOnClose(bool isEnabled) =>
+        _ = raw.sqlite3_db_config(Handle, NoCheckpointOnClose, isEnabled ? 0 : 1, out _);
+
     /// <summary>Fills a buffer from the start of a blob.</summary>
     public void ReadBlob(string table, string column, long row, Span<byte> to)
     {
@@ -77,6 +95,10 @@ internal class Connection : IDisposable
         using var blob = OpenBlob(table, column, row, writable: true);
         if (raw.sqlite3_blob_write(blob, from, 0) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
     }
+
+    // SQLite reads an immutable database without its write-ahead log.
+    private static string ImmutableUri(string path) =>
+        $"file:{Uri.EscapeDataString(Path.GetFullPath(path))}?immutable=1";
 
     private sqlite3_blob OpenBlob(string table, string column, long row, bool writable) =>
         raw.sqlite3_blob_open(Handle, "main", table, column, row, writable ? 1 : 0, out var blob) == raw.SQLITE_OK

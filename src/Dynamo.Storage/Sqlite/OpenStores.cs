@@ -27,7 +27,7 @@ internal static class OpenStores
         {
             connection.Execute("BEGIN");
             // The snapshot starts with the transaction's first read.
-            if (connection.Number("PRAGMA user_version") == Schema.VersionWithRedoLog)
+            if (Schema.HasRedoLog(connection.Number("PRAGMA user_version")))
             {
                 throw new StoreFailedException(
                     $"{database} lacks the writes in its redo log. Start the node, and take the backup while it runs.");

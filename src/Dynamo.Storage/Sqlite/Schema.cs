@@ -15,7 +15,8 @@ namespace Dynamo.Storage;
 ///   tally   one row: open count, record count, tombstone count
 ///   size    p | records | bytes                                       estimates, see PartitionSizes
 ///   unmoved p | b | n | looked                                        migration progress, see FormatMigrator
-///   redo, superseded                                                  the redo log's state, see RedoManifest
+///   redo    id | sum | bytes                                          see RedoManifest and CommitCount
+///   superseded, superseded_row                                        see SupersededRecords
 ///
 ///   p = partition, b = bucket (UTF-8), n = key, f = field, t = term, deleted = RowKind,
 ///   sum = CRC-32C of the rest of the row, body = RecordCodec's bytes, cell = node metadata entries,
@@ -35,7 +36,10 @@ internal static class Schema
 
     /// <summary>The format version while the redo log holds writes, which a release without it would lose.</summary>
     /// <remarks>Higher versions are rejected.</remarks>
-    public const int VersionWithRedoLog = 4;
+    public const int VersionWithRedoLog = 5;
+
+    /// <summary>The format in which version 0.4.0 leaves a redo log. It is read, but not written.</summary>
+    public const int FirstVersionWithRedoLog = 4;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -90,6 +94,9 @@ internal static class Schema
     private const string Sizes =
         "CREATE TABLE IF NOT EXISTS size (p INTEGER PRIMARY KEY, records INTEGER NOT NULL, bytes INTEGER NOT NULL)";
 
+    /// <summary>Returns whether a database of a format version lacks writes that are in a redo log.</summary>
+    public static bool HasRedoLog(long version) => version is FirstVersionWithRedoLog or VersionWithRedoLog;
+
     /// <summary>Creates or checks the tables, then durably increments and returns the open count (first: 1).</summary>
     /// <exception cref="StorageOpenException">The file belongs to another program or a newer version.</exception>
     /// <exception cref="SqliteFailure">The file cannot be read or written.</exception>
@@ -107,17 +114,26 @@ internal static class Schema
         else
         {
             CheckOwner(connection, path);
-            if (version > VersionWithRedoLog)
-                throw new StorageOpenException(
-                    $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {VersionWithRedoLog}.");
+            CheckVersion(version, path);
             if (version == 1) connection.Execute(UpgradeFromFormat1);
             if (version < Version || !IndexTable.HasIntactFields(connection)) connection.Execute(RestartMigration);
             if (version < Version) connection.Execute($"PRAGMA user_version = {Version}");
             IndexTable.RemoveUnusedFields(connection);
         }
 
-        connection.Execute($"{Sizes}; {RedoManifest.Tables}; UPDATE tally SET opened = opened + 1; COMMIT");
+        connection.Execute($"{Sizes}; {RedoManifest.Table}; {SupersededRecords.Tables}");
+        CommitCount.Ensure(connection);
+        connection.Execute("UPDATE tally SET opened = opened + 1; COMMIT");
         return connection.Number("SELECT opened FROM tally");
+    }
+
+    /// <summary>Rejects a format that this version cannot read.</summary>
+    /// <exception cref="StorageOpenException">It is a newer one.</exception>
+    public static void CheckVersion(long version, string path)
+    {
+        if (version > VersionWithRedoLog)
+            throw new StorageOpenException(
+                $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {VersionWithRedoLog}.");
     }
 
     /// <summary>Rejects a database that is not a Dynamo store.</summary>
@@ -135,6 +151,7 @@ internal static class Schema
         using var cells = new Statement(connection.Handle, "SELECT name, sum, bytes FROM cell");
         while (cells.Step())
             if (cells.Number(1) != Rows.MetadataChecksum(cells.Text(0), cells.Bytes(2)))
-                throw new StorageOpenException($"{path} is damaged: the metadata entry '{cells.Text(0)}' fails its checksum.");
+                throw new StorageOpenException(
+                    $"{path} is damaged: the metadata entry '{cells.Text(0)}' fails its checksum. {StoreSalvage.AdviceFor(path)}");
     }
 }

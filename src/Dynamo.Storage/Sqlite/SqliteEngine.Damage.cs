@@ -3,11 +3,14 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-// Handling of corrupt keys and unreadable pages.
+// Recovery after a crash, and handling of corrupt keys and unreadable pages.
 public sealed partial class SqliteEngine
 {
     private readonly ConcurrentQueue<(PartitionId Partition, Key? Key)> _discarded = new();
     private volatile int _partitionCount;
+
+    /// <summary>Describes what was replayed and discarded when the store was opened; null after a clean stop.</summary>
+    public string? RecoverySummary { get; }
 
     public bool IsDamaged => _damage is not null;
 
@@ -35,6 +38,23 @@ public sealed partial class SqliteEngine
         {
             return new StoreRead(StoreReadStatus.Failed, Error: fault.Message);
         }
+    }
+
+    /// <summary>Returns the paths of a store's files, in an order in which they can be removed.</summary>
+    /// <remarks>A leftover watermark or write-ahead log would be applied to the next database.</remarks>
+    internal static string[] FilesOf(string database) =>
+        [WatermarkFile.PathOf(database), database + "-wal", database + "-shm", database, .. RedoFile.PathsOf(database)];
+
+    private static string? DescribeRecovery(RedoRecovery? replay, Watermark? watermark)
+    {
+        if (replay is null && watermark is null) return null;
+        return "The store was not closed cleanly. "
+            + (replay is null ? "Its redo log was empty. "
+                : $"Replayed {replay.Records} records in {replay.Frames} frames of its redo log, and discarded "
+                    + (replay.TornBytes == 0 ? "nothing. " : $"an incomplete last frame of {replay.TornBytes} bytes. "))
+            + (watermark is null
+                ? "It has no intact watermark, so a loss at the end of its logs could not have been detected."
+                : "Its logs reach the watermark.");
     }
 
     // Rows with a corrupt key are left out of the result whether or not they can be deleted.

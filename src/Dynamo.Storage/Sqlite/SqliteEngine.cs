@@ -49,8 +49,10 @@ public sealed partial class SqliteEngine : IStorageEngine
         _syncsToDisk = options.Sync == SyncMode.Full;
         _path = Path.Combine(options.Folder, FileName);
         long? scanned;
+        var watermark = WatermarkFile.ReadBeforeOpen(_path);
         using (var first = new Connection(_path, options, readOnly: false))
         {
+            WalCheck.Run(first, _path, watermark);
             _lastLargeId = Schema.Begin(first, _path) << CountBits;
             _lastHintStamp = (ulong)_lastLargeId;
             Schema.CheckMetadataEntries(first, _path);
@@ -64,7 +66,8 @@ public sealed partial class SqliteEngine : IStorageEngine
         _cache = new RowCache(options.RowCacheBytes);
         _readers = new ReaderPool(_path, options, _cache.Large);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
-        var transactions = new TransactionRunner(_path, options, _totals, _cache, _memtable, () => ++_lastLargeId);
+        var transactions = new TransactionRunner(_path, options, _totals, _cache, _memtable, () => ++_lastLargeId, watermark);
+        RecoverySummary = DescribeRecovery(transactions.Recovery, watermark);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);
         OpenStores.Add(_path, _writer);
@@ -96,12 +99,15 @@ public sealed partial class SqliteEngine : IStorageEngine
         var folderLock = FolderLock.Take(options.Folder);
         try
         {
+            StoreSalvage.ThrowIfUnfinished(options.Folder);
             return new SqliteEngine(options, folderLock);
         }
         catch (SqliteFailure e)
         {
             folderLock.Dispose();
-            throw new StorageOpenException(e.Describe(Path.Combine(options.Folder, FileName)), e);
+            var path = Path.Combine(options.Folder, FileName);
+            var advice = e.Primary == SQLitePCL.raw.SQLITE_CORRUPT ? $" {StoreSalvage.AdviceFor(path)}" : "";
+            throw new StorageOpenException(e.Describe(path) + advice, e);
         }
         catch
         {
@@ -117,9 +123,7 @@ public sealed partial class SqliteEngine : IStorageEngine
         var path = Path.Combine(folder, FileName);
         try
         {
-            // Delete the log first: a leftover log would be applied to the next database.
-            foreach (var file in (string[])[path + "-wal", path + "-shm", path]) File.Delete(file);
-            foreach (var file in RedoFile.PathsOf(path)) File.Delete(file);
+            foreach (var file in FilesOf(path)) File.Delete(file);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -91,6 +91,12 @@ public sealed record SqliteOptions
     /// <summary>Whether this is a read-only backup, which may be in an older format.</summary>
     internal bool IsBackup { get; init; }
 
+    /// <summary>Whether a read-only connection sees the database as of its last checkpoint.</summary>
+    internal bool IgnoresWal { get; init; }
+
+    /// <summary>For tests: replaces <see cref="DiskSpace.Free"/>.</summary>
+    internal Func<string, long?>? FreeBytes { get; init; }
+
     /// <summary>For tests: called by the writer thread with its connection before each batch or maintenance.</summary>
     internal Action<sqlite3>? BeforeTransaction { get; init; }
 

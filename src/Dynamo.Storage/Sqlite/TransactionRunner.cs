@@ -12,6 +12,9 @@ internal sealed class TransactionRunner : IDisposable
     // No commit waits for a flush at shutdown, so its steps can be larger.
     private const int RowsPerFinalStep = 4096;
 
+    // Every row can add several pages to the write-ahead log.
+    private const int RowsPerStepOnTightDisk = 128;
+
     private readonly string _path;
     private readonly SqliteOptions _options;
     private readonly StoreTotals _totals;
@@ -19,34 +22,50 @@ internal sealed class TransactionRunner : IDisposable
     private readonly Func<WriterConnection> _connect;
     private readonly Checkpointer _checkpointer;
     private readonly RedoLog _log;
+    private readonly WatermarkFile _watermark;
     private readonly FlushSchedule _schedule;
+    private readonly FlushReserve _reserve;
     private readonly List<StoreChange> _changes = [];
     private WriterConnection? _connection;
     private long _unsavedCommits, _probeAt, _bypassLogUntil;
     private int _suspensions;
+    private DiskRoom _room;
     private volatile string? _error, _flushError;
 
+    /// <summary>Connects and recovers the redo log. The watermark is the one that the previous run left.</summary>
     public TransactionRunner(
-        string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, Func<long> nextLargeId)
+        string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, Func<long> nextLargeId,
+        Watermark? watermark)
     {
-        (_path, _options, _totals, _cache) = (path, options, totals, cache);
+        _path = path;
+        _options = options;
+        _totals = totals;
+        _cache = cache;
         _connect = () => new WriterConnection(path, options, cache, memtable, nextLargeId);
         _connection = _connect();
-        _log = new RedoLog(path, options, cache, totals, memtable);
         try
         {
-            _log.Recover(_connection);
+            _watermark = new WatermarkFile(path, options.Sync, CommitCount.Read(_connection) ?? throw RedoManifest.Damaged());
+            _log = new RedoLog(path, options, cache, totals, memtable, _watermark);
+            Recovery = _log.Recover(_connection, watermark);
         }
         catch
         {
-            _log.Dispose();
+            _log?.Dispose();
+            _watermark?.Dispose();
             _connection.Dispose();
             throw;
         }
 
+        // Only now may the previous watermark be replaced, or a second start would accept what the first rejected.
+        _watermark.Advance(_log.Extents);
         _schedule = new FlushSchedule(_log, options);
+        _reserve = new FlushReserve(_log, options);
         _checkpointer = new Checkpointer(path, options);
     }
+
+    /// <summary>The replay of the redo log at startup, or null if the log was empty.</summary>
+    public RedoRecovery? Recovery { get; }
 
     /// <summary>The error of the last batch or probe, or null if it succeeded.</summary>
     public string? Error => _error;
@@ -70,6 +89,7 @@ internal sealed class TransactionRunner : IDisposable
                 if (!overlay.IsOverwritten(change, write.Number, last)) _changes.Add(change);
         _unsavedCommits++;
         _schedule.OnWrite(Now);
+        LeaveRoomForFlush();
         var error = Attempt(CommitChanges, _options.BeforeTransaction);
         _changes.Clear();
         if (error is not null) _cache.Clear();
@@ -87,7 +107,7 @@ internal sealed class TransactionRunner : IDisposable
         {
             connection.Begin();
             work(connection);
-            _totals.Add(connection.Commit());
+            _totals.Add(_watermark.Commit(connection));
         }
     }
 
@@ -118,24 +138,33 @@ internal sealed class TransactionRunner : IDisposable
         isEmpty = _log.IsEmpty;
         if (isEmpty) return null;
         if (_log.Flushing is null) _log.Seal();
-        _flushError = Attempt(connection => _log.FlushStep(connection, maxRows), _options.BeforeFlush);
+        var isTight = _reserve.Measure([], Now) >= DiskRoom.Tight;
+        _flushError = Attempt(isTight ? FlushInLittleSpace : Flush, _options.BeforeFlush);
         _schedule.OnStep(Now, succeeded: _flushError is null);
         isEmpty = _log.IsEmpty;
         return _flushError;
+
+        void Flush(WriterConnection connection) => _log.FlushStep(connection, maxRows);
+
+        void FlushInLittleSpace(WriterConnection connection)
+        {
+            var segment = _log.Flushing;
+            connection.TryCheckpoint();
+            _log.FlushStep(connection, Math.Min(maxRows, RowsPerStepOnTightDisk));
+            if (_log.Flushing != segment) _log.ReleaseUnusedSpace();
+        }
     }
 
     /// <summary>Flushes the redo log and saves the partition sizes. After a failure, the next start does so.</summary>
     public void Finish()
     {
-        for (var isEmpty = false; !isEmpty;)
-            if (FlushStep(RowsPerFinalStep, out isEmpty) is not null) return;
-        if (_connection is null || _error is not null) return;
+        if (!TryFlushAll() || _connection is null || _error is not null) return;
         Attempt(
             connection =>
             {
                 connection.Begin();
                 SaveSizes(connection);
-                connection.Commit();
+                _watermark.Commit(connection);
             },
             before: null);
     }
@@ -147,14 +176,35 @@ internal sealed class TransactionRunner : IDisposable
     {
         _connection?.Dispose();
         _log.Dispose();
-        _log.DeleteIfEmpty();
+        _watermark.Dispose();
+        // SQLite keeps the write-ahead log if its last checkpoint fails.
+        if (_log.DeleteIfEmpty() && !File.Exists(_path + "-wal")) _watermark.Delete();
+    }
+
+    private bool TryFlushAll()
+    {
+        for (var isEmpty = false; !isEmpty;)
+            if (FlushStep(RowsPerFinalStep, out isEmpty) is not null) return false;
+        return true;
+    }
+
+    // Neither the log nor a write-through may take the space that the flush needs.
+    private void LeaveRoomForFlush()
+    {
+        var previous = _room;
+        _room = _reserve.Measure(_changes, Now);
+        if (_room < DiskRoom.Short) return;
+        _log.Seal();
+        if (previous < DiskRoom.Short) _log.ReleaseUnusedSpace();
+        // If the flush fails, the batch is tried all the same: it may be the delete that frees the space.
+        if (_room == DiskRoom.Critical && _flushError is null) TryFlushAll();
     }
 
     // While the database fails, commits go to it directly: they must not be acknowledged and pile up in the log.
     private void CommitChanges(WriterConnection connection)
     {
         var isHealthy = _error is null && _flushError is null && Now >= _bypassLogUntil;
-        if (isHealthy && Volatile.Read(ref _suspensions) == 0 && _log.Accepts(_changes))
+        if (isHealthy && _room < DiskRoom.Short && Volatile.Read(ref _suspensions) == 0 && _log.Accepts(_changes))
         {
             if (_log.TryAppend(connection, _changes)) return;
             _bypassLogUntil = RetryTime;
@@ -183,6 +233,8 @@ internal sealed class TransactionRunner : IDisposable
             _checkpointer.Finish(connection);
             before?.Invoke(connection.Handle);
             transaction(connection);
+            // Before any write is acknowledged, so that the watermark covers every acknowledged write.
+            _watermark.Advance(_log.Extents);
             _checkpointer.Wrote(connection.TakePagesWritten());
             return null;
         }

@@ -12,7 +12,7 @@ internal sealed class WriterConnection : Connection
 
     private readonly WireWriter _scratch = new(4096);
     private readonly Statement _begin, _commit, _selectPrevious, _putRecord, _removeRecord, _selectPreviousHint, _putHint, _removeHint,
-        _putLease, _putCell, _updateCounts, _saveSize;
+        _putLease, _putCell, _updateCounts, _saveSize, _putRedoState, _putSuperseded;
 
     // A record that leaves the redo log changes the table of counts, but not the totals, which already include it.
     private readonly CountChanges _counts = new(), _flushedCounts = new();
@@ -51,6 +51,8 @@ internal sealed class WriterConnection : Connection
             _putLease = Prepare("INSERT OR REPLACE INTO lease VALUES (?1, ?2, ?3, ?4)");
             _putCell = Prepare("INSERT OR REPLACE INTO cell VALUES (?1, ?2, ?3)");
             _saveSize = Prepare("INSERT OR REPLACE INTO size VALUES (?1, ?2, ?3)");
+            _putRedoState = Prepare("INSERT OR REPLACE INTO redo VALUES (?1, ?2, ?3)");
+            _putSuperseded = Prepare("INSERT OR REPLACE INTO superseded_row VALUES (?1, ?2, ?3, ?4, ?5)");
             _updateCounts = Prepare("UPDATE tally SET records = records + ?1, tombstones = tombstones + ?2");
             // Reading the schema has opened the log.
             if (options.Sync == SyncMode.Full) _shim = LogShim.TryAttach(Handle, path + LogShim.Suffix);
@@ -96,6 +98,18 @@ internal sealed class WriterConnection : Connection
         foreach (var (partition, size) in sizes)
             _saveSize.Bind(1, partition.Index).Bind(2, size.Keys).Bind(3, size.Bytes).Run();
     }
+
+    /// <summary>Stores a row of the table <c>redo</c> in the open transaction.</summary>
+    public void PutRedoState(int id, long sum, ReadOnlySpan<byte> bytes) =>
+        _putRedoState.Bind(1, id).Bind(2, sum).Bind(3, bytes).Run();
+
+    /// <summary>Stores a mark of <see cref="SupersededRecords"/> in the open transaction.</summary>
+    public void PutSuperseded(long position, long sum, RecordRow id) => _putSuperseded
+        .Bind(1, position).Bind(2, sum).Bind(3, id.Partition.Index).Bind(4, id.Key.BucketUtf8).Bind(5, id.Key.Name).Run();
+
+    /// <summary>Attempts to checkpoint the write-ahead log, so that the next transaction can reuse its space.</summary>
+    public void TryCheckpoint() =>
+        _ = raw.sqlite3_wal_checkpoint_v2(Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out _, out _);
 
     /// <summary>Commits a write without net effect, to test whether the disk accepts writes.</summary>
     public void Probe()

@@ -33,7 +33,12 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
     {
         if (log.IsEmpty) return null;
         if (log.Flushing is not { } segment) return IdleAt;
-        if (segment != _segment) (_segment, _initialRows) = (segment, segment.LiveRows);
+        if (segment != _segment)
+        {
+            _segment = segment;
+            _initialRows = segment.LiveRows;
+        }
+
         var isBehind = segment.LiveRows > _initialRows * (1 - (2 * log.Fill));
         return Math.Max(_retryAt, isBehind ? 0 : _pausedUntil);
     }

@@ -46,8 +46,8 @@ internal sealed class Memtable
             }
 
             var replacedTerms = ChangeTerms(id, indexed);
-            replaced?.Segment.AddLive(-1, -replacedTerms);
-            row.Segment.AddLive(1, terms.Count);
+            replaced?.Segment.RemoveLive(id.Key, replaced.Value.BodyBytes, replacedTerms);
+            row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
         }
     }
 
@@ -59,7 +59,8 @@ internal sealed class Memtable
             if (_rows.Remove(id) is not { } removed) return;
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (--_rowCounts[id.Partition] == 0) _rowCounts.Remove(id.Partition);
-            removed.Segment.AddLive(-1, -ChangeTerms(id, null));
+            var terms = ChangeTerms(id, null);
+            removed.Segment.RemoveLive(id.Key, removed.BodyBytes, terms);
         }
     }
 
@@ -120,7 +121,9 @@ internal sealed class Memtable
                     var stored = row.Read();
                     page.Add((id.Key, stored));
                     if (count >= limit || bytes >= maxBytes) return page;
-                    if (stored is not null) (count, bytes) = (count + 1, bytes + row.BodyBytes);
+                    if (stored is null) continue;
+                    count++;
+                    bytes += row.BodyBytes;
                 }
 
                 if (page.Count - start < RecordsPerLock) return page;

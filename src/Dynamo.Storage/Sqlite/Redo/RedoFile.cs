@@ -28,11 +28,13 @@ internal sealed class RedoFile : IDisposable
     /// <summary>Opens a file, durably creating it if it is missing.</summary>
     public RedoFile(string database, int slot)
     {
-        (Path, Slot) = (PathOf(database, slot), slot);
+        Path = PathOf(database, slot);
+        Slot = slot;
         try
         {
             _stream = PrivateFiles.Open(Path, FileMode.OpenOrCreate, share: FileShare.ReadWrite | FileShare.Delete);
-            (_handle, Length) = (_stream.SafeFileHandle, _stream.Length);
+            _handle = _stream.SafeFileHandle;
+            Length = _stream.Length;
             DiskSync.ParentOf(Path);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)

@@ -83,8 +83,17 @@ internal sealed class RedoFrame
         return records;
     }
 
-    /// <summary>Returns whether an intact frame starts anywhere after an offset.</summary>
-    public static bool ExistsAfter(RedoFile file, ulong salt, int offset)
+    /// <summary>Returns the size of a frame that was started at an offset, or 0 if none of its header is there.</summary>
+    public static long TornBytesAt(RedoFile file, ulong salt, int offset)
+    {
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        if (file.Read(header, offset) < LengthAt || BinaryPrimitives.ReadUInt64LittleEndian(header) != salt) return 0;
+        var length = HeaderBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(header[LengthAt..]);
+        return Math.Min(length, file.Length - offset);
+    }
+
+    /// <summary>Returns the offset of the first intact frame that starts after an offset, or null.</summary>
+    public static int? FindAfter(RedoFile file, ulong salt, int offset)
     {
         Span<byte> marker = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(marker, salt);
@@ -92,11 +101,11 @@ internal sealed class RedoFrame
         for (var at = offset + 1; file.Read(buffer, at) is >= HeaderBytes and var read;)
         {
             var found = buffer.AsSpan(0, read).IndexOf(marker);
-            if (found >= 0 && ReadPayload(file, salt, at + found) is not null) return true;
+            if (found >= 0 && ReadPayload(file, salt, at + found) is not null) return at + found;
             at += found >= 0 ? found + 1 : read - marker.Length + 1;
         }
 
-        return false;
+        return null;
     }
 
     private static uint ChecksumOf(int offset, ReadOnlySpan<byte> payload)

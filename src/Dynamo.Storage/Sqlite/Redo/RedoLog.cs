@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Dynamo.Core;
+using SQLitePCL;
 
 namespace Dynamo.Storage;
 
@@ -9,6 +10,12 @@ namespace Dynamo.Storage;
 /// later receives a whole segment in key order, so that each page is written once for many records and overwritten
 /// records not at all. The log belongs to the writer thread. A method that takes a connection runs one transaction,
 /// and changes the state in memory only once that has committed.
+/// <para>
+/// The central rule is that a replay never puts a logged record over a newer row of the database. A row gets there in
+/// two ways, and each leaves evidence in its own transaction: a write-through leaves a mark
+/// (<see cref="SupersededRecords"/>), and a flush step advances the cursor or drops the segment
+/// (<see cref="RedoManifest"/>).
+/// </para>
 /// </remarks>
 internal sealed class RedoLog : IDisposable
 {
@@ -26,6 +33,7 @@ internal sealed class RedoLog : IDisposable
     private readonly RowCache _cache;
     private readonly StoreTotals _totals;
     private readonly Memtable _memtable;
+    private readonly WatermarkFile _watermark;
     private readonly RedoFile?[] _files = new RedoFile?[RedoFile.Count];
     private readonly RedoFrame _frame = new();
     private readonly WireWriter _scratch = new(4096);
@@ -33,19 +41,36 @@ internal sealed class RedoLog : IDisposable
     private readonly List<(RecordRow Id, PackedRow? Row)> _cached = [];
     private readonly List<(RecordRow Id, PackedRow Row, int Offset, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
     private RedoSegment[] _segments = [];
-    private RecordRow? _flushed;
 
-    // Whether the manifest on disk may differ from the fields above. Even a failed commit may have reached the disk.
+    // The last row that the flush of the oldest segment has passed.
+    private RecordRow? _flushCursor;
+
+    // Whether the manifest on disk may list other segments or another cursor than the fields above, or lack a seal.
+    // Even a failed commit may have reached the disk.
     private bool _isManifestStale;
 
-    public RedoLog(string path, SqliteOptions options, RowCache cache, StoreTotals totals, Memtable memtable) =>
-        (_path, _options, _cache, _totals, _memtable) = (path, options, cache, totals, memtable);
+    public RedoLog(
+        string path, SqliteOptions options, RowCache cache, StoreTotals totals, Memtable memtable, WatermarkFile watermark)
+    {
+        _path = path;
+        _options = options;
+        _cache = cache;
+        _totals = totals;
+        _memtable = memtable;
+        _watermark = watermark;
+    }
 
     /// <summary>Whether the database holds all records.</summary>
     public bool IsEmpty => _segments.Length == 0;
 
     /// <summary>The oldest segment if it is sealed and waits to be flushed; otherwise null.</summary>
     public RedoSegment? Flushing => _segments is [{ IsSealed: true } oldest, ..] ? oldest : null;
+
+    /// <summary>The segments, with the length that each has durably.</summary>
+    public SegmentExtent[] Extents => Array.ConvertAll(_segments, static segment => segment.Extent);
+
+    /// <summary>The approximate size of the records that the database lacks.</summary>
+    public long LiveBytes => _segments.Sum(static segment => segment.LiveBytes);
 
     /// <summary>The used share of the newest segment, from 0 to 1, or 0 if the only segment is sealed.</summary>
     public double Fill => Active is { } active
@@ -54,31 +79,36 @@ internal sealed class RedoLog : IDisposable
 
     private RedoSegment? Active => _segments is [.., { IsSealed: false } newest] ? newest : null;
 
-    /// <summary>Loads the log that the manifest describes, if any.</summary>
+    /// <summary>Loads the log that the manifest describes. Returns what was read, or null if the log is empty.</summary>
     /// <exception cref="SqliteFailure">The log is damaged or cannot be read.</exception>
     /// <exception cref="StorageOpenException">One of its files is missing.</exception>
-    public void Recover(WriterConnection connection)
+    public RedoRecovery? Recover(WriterConnection connection, Watermark? watermark)
     {
-        if (RedoManifest.Read(connection) is not { } manifest) return;
-        var superseded = RedoManifest.ReadSuperseded(connection);
-        foreach (var (number, slot, salt, length) in manifest.Segments)
+        var manifest = RedoManifest.Read(connection);
+        if (manifest.Segments.Count == 0) return null;
+        var recovery = new RedoRecovery(manifest, SupersededRecords.Read(connection, manifest), watermark, _memtable);
+        foreach (var extent in manifest.Segments)
         {
-            if (RedoFile.PathOf(_path, slot) is var file && !File.Exists(file))
-            {
-                throw new StorageOpenException(
-                    $"{file} is missing, and holds writes that {_path} lacks. The node was not stopped cleanly, so "
-                    + "copy its whole data directory. If the file is lost, replace the node's data.");
-            }
-
-            var segment = new RedoSegment(number, _files[slot] = new RedoFile(_path, slot), salt);
-            RedoRecovery.Replay(segment, length, IsEmpty ? manifest.Flushed : null, superseded, _memtable);
-            _segments = [.. _segments, segment];
+            var file = OpenExisting(extent.Slot);
+            _segments = [.. _segments, recovery.Replay(extent, file)];
+            // A killed process may have written its last frame without syncing it, and reads are about to see it.
+            file.Sync();
         }
 
-        (_flushed, _isManifestStale) = (manifest.Flushed, true);
+        if (recovery.Gaps is [var gap, ..])
+        {
+            throw new SqliteFailure(
+                raw.SQLITE_CORRUPT,
+                $"its redo log {gap.File} is corrupt at byte {gap.From}, and has lost acknowledged writes");
+        }
+
+        _flushCursor = manifest.Flushed;
+        // The replay has sealed the segments.
+        _isManifestStale = true;
         _counts.Clear();
         foreach (var (id, row) in _memtable.After(null)) _counts.Replace(id, SizeUnlessDamaged(connection, id), row.Size);
         _totals.Add(_counts);
+        return recovery;
     }
 
     /// <summary>Returns whether a batch consists of small records, and the log has space for it.</summary>
@@ -107,6 +137,7 @@ internal sealed class RedoLog : IDisposable
             return false;
         }
 
+        // The frame is durable, so reads may see its records, and the manifest and the watermark may count its bytes.
         foreach (var (id, row, offset, terms) in _appended)
             _memtable.Put(id, LoggedRow.Of(segment, segment.Length + offset, row), terms, row.Body);
         segment.Length += frame.Length;
@@ -119,75 +150,88 @@ internal sealed class RedoLog : IDisposable
     /// <summary>Commits a batch to the database, superseding the logged records of its rows.</summary>
     public void WriteThrough(WriterConnection connection, List<StoreChange> changes, Action? beforeCommit)
     {
-        var superseded = new List<(RecordRow Id, LoggedRow Row)>();
+        var superseded = new Dictionary<RecordRow, LoggedRow>();
         connection.Begin();
-        if (_isManifestStale) ManifestOf(_segments, _flushed).Save(connection);
         foreach (var change in changes)
         {
-            if (RecordRow.Of(change) is { } id && _memtable.Find(id) is { } logged) superseded.Add((id, logged));
+            if (RecordRow.Of(change) is { } id && _memtable.Find(id) is { } logged) superseded[id] = logged;
             connection.Apply(change);
         }
 
-        if (superseded.Count > 0) RedoManifest.AddSuperseded(connection, superseded.Select(static at => at.Row.Position));
+        // The memtable has a row's newest logged record, so one mark covers all of them.
+        foreach (var (id, logged) in superseded) SupersededRecords.Add(connection, id, logged.Position);
+        var extents = Extents;
+        foreach (var logged in superseded.Values)
+        {
+            var at = Array.IndexOf(_segments, logged.Segment);
+            Invariant.Holds(at >= 0, "The memtable refers to a segment that the redo log has dropped.");
+            extents[at] = extents[at] with { Marks = extents[at].Marks + 1 };
+        }
+
+        // This commit may rely on earlier logged writes, as a removal relies on its tombstone. Storing the segments'
+        // lengths with it ensures that a recovery which has the commit either has those writes or reports their loss.
+        // Storing a seal keeps a frame whose sync failed from being replayed over this batch.
+        var manifest = new RedoManifest(extents, _flushCursor);
+        if (_isManifestStale) manifest.Save(connection);
+        else if (!IsEmpty) manifest.Update(connection);
         beforeCommit?.Invoke();
-        _totals.Add(connection.Commit());
+        _totals.Add(_watermark.Commit(connection));
         _isManifestStale = false;
-        foreach (var (id, _) in superseded) _memtable.Remove(id);
+        foreach (var (id, logged) in superseded)
+        {
+            logged.Segment.Marks++;
+            _memtable.Remove(id);
+        }
     }
 
     /// <summary>Ends the active segment, if there is one, so that it is flushed.</summary>
     public void Seal()
     {
-        if (Active is { } active) (active.IsSealed, _isManifestStale) = (true, true);
+        if (Active is not { } active) return;
+        active.IsSealed = true;
+        _isManifestStale = true;
     }
 
     /// <summary>Moves the next rows of <see cref="Flushing"/> to the database, and drops it after the last.</summary>
     public void FlushStep(WriterConnection connection, int maxRows)
     {
         if (Flushing is not { } segment) return;
-        var rows = new List<(RecordRow Id, LoggedRow Row)>();
-        var (last, bytes, skipped) = (_flushed, 0, 0);
-        foreach (var entry in _memtable.After(_flushed))
-        {
-            if (rows.Count == Math.Min(maxRows, segment.LiveRows) || bytes >= MaxStepBytes) break;
-            if (skipped == MaxSkippedRows) break;
-            last = entry.Id;
-            if (entry.Row.Segment != segment)
-            {
-                skipped++;
-                continue;
-            }
-
-            rows.Add(entry);
-            bytes += entry.Row.BodyBytes;
-        }
-
-        var (segments, flushed) = rows.Count == segment.LiveRows ? (_segments[1..], null) : (_segments, last);
+        var rows = NextRowsToFlush(segment, maxRows, out var cursor);
         connection.Begin();
         foreach (var (id, row) in rows) connection.Flush(id, row);
-        if (segments != _segments) connection.SaveSizes(_totals.Sizes.TakeUnsaved());
-        CommitManifest(connection, segments, flushed);
+        if (rows.Count < segment.LiveRows)
+        {
+            CommitManifest(connection, _segments, cursor);
+        }
+        else
+        {
+            // Every record of the segment is now stored, superseded, or replaced in the next segment. That segment's
+            // length is saved here too, so the loss of a replacement cannot pass for a torn tail.
+            connection.SaveSizes(_totals.Sizes.TakeUnsaved());
+            CommitManifest(connection, _segments[1..], flushCursor: null);
+        }
+
+        // Only now, so that a reader which misses a row in the memtable finds it in the database.
         foreach (var (id, _) in rows) _memtable.Remove(id);
     }
 
-    /// <summary>Returns the space that no segment uses to the file system, because the disk is full.</summary>
+    /// <summary>Returns the space that no segment uses to the file system, because the disk is nearly full.</summary>
     public void ReleaseUnusedSpace()
     {
-        foreach (var file in _files) file?.TryTruncate(Array.Find(_segments, s => s.File == file)?.Length ?? 0);
+        for (var slot = 0; slot < RedoFile.Count; slot++)
+        {
+            // Recover opens every file that the manifest lists, so any other is left over from an earlier run.
+            if (_files[slot] is { } file) file.TryTruncate(Array.Find(_segments, s => s.File == file)?.Length ?? 0);
+            else TryDelete(slot);
+        }
     }
 
-    /// <summary>Deletes the files if the log is empty. A file that remains is harmless.</summary>
-    public void DeleteIfEmpty()
+    /// <summary>Deletes the files if the stored manifest is known to be empty, and returns whether it is.</summary>
+    public bool DeleteIfEmpty()
     {
-        if (!IsEmpty || _isManifestStale) return;
-        try
-        {
-            foreach (var file in RedoFile.PathsOf(_path)) File.Delete(file);
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
-        {
-            // No manifest lists its salt any more.
-        }
+        if (!IsEmpty || _isManifestStale) return false;
+        for (var slot = 0; slot < RedoFile.Count; slot++) TryDelete(slot);
+        return true;
     }
 
     public void Dispose()
@@ -206,8 +250,62 @@ internal sealed class RedoLog : IDisposable
     private double CapacityOf(RedoSegment segment) =>
         (double)_options.RedoLogBytes / RedoFile.Count * (1 - (segment.Salt % 256 / 2048.0));
 
+    private RedoFile OpenExisting(int slot)
+    {
+        if (RedoFile.PathOf(_path, slot) is var file && !File.Exists(file))
+        {
+            throw new StorageOpenException(
+                $"{file} is missing, and holds writes that {_path} lacks. The node was not stopped cleanly, so "
+                + $"copy its whole data directory, or do the following if the file is lost. {StoreSalvage.AdviceFor(_path)}");
+        }
+
+        return _files[slot] = new RedoFile(_path, slot);
+    }
+
+    private void TryDelete(int slot)
+    {
+        try
+        {
+            File.Delete(RedoFile.PathOf(_path, slot));
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // The file is harmless, because no manifest lists its salt.
+        }
+    }
+
+    // Returns a segment's next live rows in key order. The cursor is the last row passed, of either segment.
+    private List<(RecordRow Id, LoggedRow Row)> NextRowsToFlush(RedoSegment segment, int maxRows, out RecordRow? cursor)
+    {
+        var rows = new List<(RecordRow Id, LoggedRow Row)>();
+        var bytes = 0;
+        var skipped = 0;
+        cursor = _flushCursor;
+        foreach (var entry in _memtable.After(_flushCursor))
+        {
+            if (rows.Count == Math.Min(maxRows, segment.LiveRows) || bytes >= MaxStepBytes) return rows;
+            if (skipped == MaxSkippedRows) return rows;
+            cursor = entry.Id;
+            if (entry.Row.Segment != segment)
+            {
+                skipped++;
+                continue;
+            }
+
+            rows.Add(entry);
+            bytes += entry.Row.BodyBytes;
+        }
+
+        // A sealed segment gains no rows, so none can be behind the cursor, where a replay would skip it.
+        Invariant.Holds(rows.Count == segment.LiveRows, "The flush of the redo log has passed over a record.");
+        return rows;
+    }
+
+    // The manifest lists a segment durably before its first frame is written, so a recovery finds every frame. The
+    // file's previous segment has been dropped durably, so overwriting it loses nothing.
     private RedoSegment? TryStartSegment(WriterConnection connection)
     {
+        Invariant.Holds(_segments.Length < RedoFile.Count, "The redo log has no free file for a new segment.");
         var slot = IsEmpty ? 0 : 1 - _segments[0].File.Slot;
         try
         {
@@ -221,7 +319,7 @@ internal sealed class RedoLog : IDisposable
         var salt = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         var segment = new RedoSegment(IsEmpty ? 1 : _segments[0].Number + 1, _files[slot]!, salt);
         connection.Begin();
-        CommitManifest(connection, [.. _segments, segment], _flushed);
+        CommitManifest(connection, [.. _segments, segment], _flushCursor);
         return segment;
     }
 
@@ -246,16 +344,16 @@ internal sealed class RedoLog : IDisposable
         connection.Commit();
     }
 
-    private void CommitManifest(WriterConnection connection, RedoSegment[] segments, RecordRow? flushed)
+    // Commits the open transaction with a new manifest, and adopts that manifest once it is durable.
+    private void CommitManifest(WriterConnection connection, RedoSegment[] segments, RecordRow? flushCursor)
     {
         _isManifestStale = true;
-        ManifestOf(segments, flushed).Save(connection);
-        connection.Commit();
-        (_segments, _flushed, _isManifestStale) = (segments, flushed, false);
+        new RedoManifest(Array.ConvertAll(segments, static segment => segment.Extent), flushCursor).Save(connection);
+        _watermark.Commit(connection);
+        _segments = segments;
+        _flushCursor = flushCursor;
+        _isManifestStale = false;
     }
-
-    private static RedoManifest ManifestOf(RedoSegment[] segments, RecordRow? flushed) => new(
-        [.. segments.Select(static s => (s.Number, s.File.Slot, s.Salt, s.IsSealed ? s.Length : (int?)null))], flushed);
 
     // A damaged page must not keep the rest of the store from opening. The flush reports it.
     private static RowSize? SizeUnlessDamaged(WriterConnection connection, RecordRow id)

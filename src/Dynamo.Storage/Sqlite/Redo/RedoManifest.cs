@@ -5,40 +5,41 @@ namespace Dynamo.Storage;
 
 /// <summary>The part of the redo log's state that the database holds, and changes in its own transactions.</summary>
 /// <remarks>
-/// <code>
-///   redo        id = 0 | sum | bytes      the manifest; there is no row while the log is empty
-///   superseded  position | sum            logged records that a later write replaced in the database
-/// </code>
-/// A segment's frames count only if the manifest lists its salt, so files left by another database are ignored.
+/// It is row 0 of the table <c>redo</c>, which is missing while the log is empty. A segment's frames count only if the
+/// manifest lists its salt, so files left by another database are ignored.
 /// </remarks>
-/// <param name="Segments">The segments in order. <c>Length</c> is null for one that may still grow.</param>
-/// <param name="Flushed">The last row of the first segment that the database holds; null for none.</param>
-internal sealed record RedoManifest(
-    IReadOnlyList<(int Number, int Slot, ulong Salt, int? Length)> Segments, RecordRow? Flushed)
+/// <param name="Segments">The segments in order.</param>
+/// <param name="Flushed">The last row of the first segment that the flush has passed; null for none.</param>
+internal sealed record RedoManifest(IReadOnlyList<SegmentExtent> Segments, RecordRow? Flushed)
 {
-    public const string Tables = """
-        CREATE TABLE IF NOT EXISTS redo (id INTEGER PRIMARY KEY, sum INTEGER NOT NULL, bytes BLOB NOT NULL);
-        CREATE TABLE IF NOT EXISTS superseded (position INTEGER PRIMARY KEY, sum INTEGER NOT NULL)
-        """;
+    public const string Table =
+        "CREATE TABLE IF NOT EXISTS redo (id INTEGER PRIMARY KEY, sum INTEGER NOT NULL, bytes BLOB NOT NULL)";
 
-    private const string ChecksumName = "redo";
+    private const int RowId = 0;
 
-    /// <summary>Returns the manifest, or null if the log is empty.</summary>
+    // The checksum depends on the format, so that a corrupt format number cannot select the wrong decoder.
+    private const string ChecksumName = "redo 5", Format4ChecksumName = "redo";
+
+    /// <summary>The manifest of an empty log.</summary>
+    public static RedoManifest Empty { get; } = new([], null);
+
+    /// <summary>Reads the manifest.</summary>
     /// <exception cref="SqliteFailure">The manifest is damaged or missing.</exception>
-    public static RedoManifest? Read(Connection connection)
+    public static RedoManifest Read(Connection connection)
     {
-        if (connection.Number("PRAGMA user_version") != Schema.VersionWithRedoLog) return null;
-        using var row = new Statement(connection.Handle, "SELECT sum, bytes FROM redo");
-        if (!row.Step() || row.Number(0) != Rows.MetadataChecksum(ChecksumName, row.Bytes(1))) throw Damaged();
+        var format = connection.Number("PRAGMA user_version");
+        if (!connection.HasTable("redo")) return Schema.HasRedoLog(format) ? throw Damaged() : Empty;
+        using var row = new Statement(connection.Handle, $"SELECT sum, bytes FROM redo WHERE id = {RowId}");
+        // The format number and the row change in one transaction, so each vouches for the other.
+        if (row.Step() != Schema.HasRedoLog(format)) throw Damaged();
+        if (!Schema.HasRedoLog(format)) return Empty;
+        var isFormat4 = format == Schema.FirstVersionWithRedoLog;
+        if (row.Number(0) != Rows.MetadataChecksum(isFormat4 ? Format4ChecksumName : ChecksumName, row.Bytes(1)))
+            throw Damaged();
         var from = new WireReader(row.Bytes(1));
-        var segments = new (int, int, ulong, int?)[from.Count(RedoFile.Count)];
+        var segments = new SegmentExtent[from.Count(RedoFile.Count)];
         for (var i = 0; i < segments.Length; i++)
-        {
-            segments[i] = (
-                from.Count(int.MaxValue), from.Count(RedoFile.Count - 1), from.Fixed64(),
-                from.Bool() ? from.Count(int.MaxValue) : null);
-        }
-
+            segments[i] = isFormat4 ? SegmentExtent.ReadFormat4(ref from) : SegmentExtent.Read(ref from);
         RecordRow? flushed = null;
         if (from.Bool())
         {
@@ -51,54 +52,27 @@ internal sealed record RedoManifest(
         return from.Failed ? throw Damaged() : new RedoManifest(segments, flushed);
     }
 
-    /// <summary>Returns the positions of the superseded records.</summary>
-    /// <exception cref="SqliteFailure">One is damaged.</exception>
-    public static HashSet<long> ReadSuperseded(Connection connection)
-    {
-        var positions = new HashSet<long>();
-        using var rows = new Statement(connection.Handle, "SELECT position, sum FROM superseded");
-        while (rows.Step())
-            positions.Add(rows.Number(1) == ChecksumOf(rows.Number(0)) ? rows.Number(0) : throw Damaged());
-        return positions;
-    }
-
-    /// <summary>Marks logged records, and all earlier ones of their rows, as superseded.</summary>
-    public static void AddSuperseded(Connection connection, IEnumerable<long> positions)
-    {
-        using var add = new Statement(connection.Handle, "INSERT OR REPLACE INTO superseded VALUES (?1, ?2)");
-        foreach (var position in positions) add.Bind(1, position).Bind(2, ChecksumOf(position)).Run();
-    }
+    /// <summary>Returns the failure that reports damage to the log's state in the database.</summary>
+    public static SqliteFailure Damaged() => new(raw.SQLITE_CORRUPT, "the manifest of its redo log is invalid");
 
     /// <summary>Saves the manifest in the open transaction, with the format version that goes with it.</summary>
-    public void Save(Connection connection)
+    public void Save(WriterConnection connection)
     {
+        CheckInvariants();
         var version = Segments.Count > 0 ? Schema.VersionWithRedoLog : Schema.Version;
         if (connection.Number("PRAGMA user_version") != version) connection.Execute($"PRAGMA user_version = {version}");
-        if (Segments.Count == 0)
-        {
-            connection.Execute("DELETE FROM redo; DELETE FROM superseded");
-            return;
-        }
-
-        var bytes = Encode();
-        using var put = new Statement(connection.Handle, "INSERT OR REPLACE INTO redo VALUES (0, ?1, ?2)");
-        put.Bind(1, Rows.MetadataChecksum(ChecksumName, bytes)).Bind(2, bytes).Run();
-        connection.Execute($"DELETE FROM superseded WHERE position < {(long)Segments[0].Number << 32}");
+        // A mark covers only records of its own and earlier segments, so it is not needed once they are gone.
+        SupersededRecords.RemoveBefore(connection, Segments is [var oldest, ..] ? oldest.Number : int.MaxValue);
+        if (Segments.Count == 0) connection.Execute($"DELETE FROM redo WHERE id = {RowId}");
+        else Update(connection);
     }
 
-    private byte[] Encode()
+    /// <summary>Saves a manifest that lists the same segments as the stored one, in the open transaction.</summary>
+    public void Update(WriterConnection connection)
     {
         var to = new WireWriter();
         to.Count(Segments.Count);
-        foreach (var (number, slot, salt, length) in Segments)
-        {
-            to.Count(number);
-            to.Count(slot);
-            to.Fixed64(salt);
-            to.Bool(length is not null);
-            if (length is { } bytes) to.Count(bytes);
-        }
-
+        foreach (var segment in Segments) segment.Write(to);
         to.Bool(Flushed is not null);
         if (Flushed is var (partition, key))
         {
@@ -107,10 +81,17 @@ internal sealed record RedoManifest(
             to.Bytes(key.Name);
         }
 
-        return to.ToArray();
+        connection.PutRedoState(RowId, Rows.MetadataChecksum(ChecksumName, to.Written), to.Written);
     }
 
-    private static long ChecksumOf(long position) => Rows.LargeBodyChecksum(position, []);
-
-    private static SqliteFailure Damaged() => new(raw.SQLITE_CORRUPT, "the manifest of its redo log is invalid");
+    private void CheckInvariants()
+    {
+        Invariant.Holds(Segments.Count <= RedoFile.Count, "The redo log has more segments than files.");
+        Invariant.Holds(
+            Flushed is null || Segments is [{ IsSealed: true }, ..], "The redo log flushes a segment that can grow.");
+        if (Segments is not [var older, var newer]) return;
+        Invariant.Holds(older.IsSealed, "The redo log has two segments that can grow.");
+        Invariant.Holds(older.Number < newer.Number, "The segments of the redo log are out of order.");
+        Invariant.Holds(older.Slot != newer.Slot, "Two segments of the redo log share a file.");
+    }
 }

@@ -1,42 +1,92 @@
-using SQLitePCL;
+using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
 /// <summary>Rebuilds the memtable from the redo log of a store that was not closed cleanly.</summary>
-internal static class RedoRecovery
+/// <remarks>
+/// It reads every intact frame, and collects the <see cref="Gaps"/> between them. A store opens only if there is none;
+/// a salvage keeps what the frames hold.
+/// </remarks>
+/// <param name="manifest">The manifest.</param>
+/// <param name="superseded">The records that the database has replaced.</param>
+/// <param name="watermark">The watermark, or null if there is none.</param>
+/// <param name="memtable">The memtable, which must be empty.</param>
+internal sealed class RedoRecovery(
+    RedoManifest manifest, SupersededRecords superseded, Watermark? watermark, Memtable memtable)
 {
-    /// <summary>Adds the records of a segment that the database lacks to the memtable, and seals the segment.</summary>
-    /// <param name="segment">The segment. Earlier ones must have been replayed.</param>
-    /// <param name="sealedLength">Its length according to the manifest; null if it was still growing.</param>
-    /// <param name="flushed">Its last row that the database holds; null for none.</param>
-    /// <param name="superseded">See <see cref="RedoManifest.ReadSuperseded"/>.</param>
-    /// <param name="memtable">The memtable.</param>
-    /// <exception cref="SqliteFailure">The segment is damaged or cannot be read.</exception>
-    public static void Replay(
-        RedoSegment segment, int? sealedLength, RecordRow? flushed, HashSet<long> superseded, Memtable memtable)
+    /// <summary>The parts of the log that were synced and are no longer intact.</summary>
+    public List<LogGap> Gaps { get; } = [];
+
+    /// <summary>The number of intact frames.</summary>
+    public long Frames { get; private set; }
+
+    /// <summary>The number of records in them.</summary>
+    public long Records { get; private set; }
+
+    /// <summary>The size of an incomplete frame beyond the synced length, as far as its header tells.</summary>
+    public long TornBytes { get; private set; }
+
+    /// <summary>Returns the length up to which a segment's frames are known to have been synced.</summary>
+    /// <remarks>Each of these sources is written only after the frames that it refers to are durable.</remarks>
+    public int SyncedLengthOf(SegmentExtent extent) => superseded.Unmatched
+        .Where(position => RedoSegment.NumberOf(position) == extent.Number)
+        .Select(static position => RedoSegment.OffsetOf(position) + 1)
+        .Append(watermark?.LengthOf(extent.Salt) ?? 0)
+        .Append(extent.Length)
+        .Max();
+
+    /// <summary>Adds the records of a segment that the database lacks to the memtable.</summary>
+    /// <param name="extent">The segment. Earlier ones must have been replayed.</param>
+    /// <param name="file">Its file.</param>
+    /// <returns>The segment, sealed, because a frame after a torn one would make the torn one look like a gap.</returns>
+    /// <exception cref="SqliteFailure">The file cannot be read.</exception>
+    public RedoSegment Replay(SegmentExtent extent, RedoFile file)
     {
-        var (file, salt, end) = (segment.File, segment.Salt, 0);
-        while (end != sealedLength && RedoFrame.ReadPayload(file, salt, end) is { } payload)
+        var segment = new RedoSegment(extent.Number, file, extent.Salt) { Marks = superseded.CountIn(extent.Number) };
+        // A frame beyond a sealed length failed to sync, and its batch was then written through.
+        var limit = extent.IsSealed ? extent.Length : int.MaxValue;
+        var end = 0;
+        while (end < limit)
         {
-            foreach (var (id, row, bodyOffset) in RedoFrame.Decode(payload) ?? throw Damaged(file, end))
+            if (RedoFrame.ReadPayload(file, extent.Salt, end) is { } payload && RedoFrame.Decode(payload) is { } records)
             {
-                if (flushed is { } last && (id.Partition, id.Key).CompareTo((last.Partition, last.Key)) <= 0) continue;
-                var logged = LoggedRow.Of(segment, end + bodyOffset, row);
-                if (superseded.Contains(logged.Position)) memtable.Remove(id);
-                else memtable.Put(id, logged, row.Terms(), row.Body);
+                foreach (var (id, row, bodyOffset) in records) Replay(id, row, LoggedRow.Of(segment, end + bodyOffset, row));
+                Frames++;
+                end += RedoFrame.HeaderBytes + payload.Length;
+                continue;
             }
 
-            end += RedoFrame.HeaderBytes + payload.Length;
+            // Each frame is synced before the next one is written, so a frame that has a successor was not torn.
+            if (RedoFrame.FindAfter(file, extent.Salt, end) is not { } next || next >= limit) break;
+            Gaps.Add(new LogGap(Path.GetFileName(file.Path), end, next));
+            end = next;
         }
 
-        // A crash can tear only the last frame, because each frame is synced before the next one is written.
-        if (sealedLength is null ? RedoFrame.ExistsAfter(file, salt, end) : end != sealedLength)
-            throw Damaged(file, end);
-        // A killed process may have written its last frame without syncing it, and reads are about to see it.
-        file.Sync();
-        (segment.Length, segment.IsSealed) = (end, true);
+        var synced = SyncedLengthOf(extent);
+        if (end < synced) Gaps.Add(new LogGap(Path.GetFileName(file.Path), end, synced));
+        else if (!extent.IsSealed) TornBytes += RedoFrame.TornBytesAt(file, extent.Salt, end);
+        segment.Length = end;
+        segment.IsSealed = true;
+        return segment;
     }
 
-    private static SqliteFailure Damaged(RedoFile file, int offset) => new(
-        raw.SQLITE_CORRUPT, $"its redo log {Path.GetFileName(file.Path)} is corrupt at byte {offset}");
+    private void Replay(RecordRow id, PackedRow row, LoggedRow logged)
+    {
+        Records++;
+        if (superseded.Covers(id, logged.Position)) memtable.Remove(id);
+        else if (!IsFlushed(id, logged.Segment)) memtable.Put(id, logged, row.Terms(), row.Body);
+    }
+
+    // The flush has either stored such a record or found a newer one in the next segment. It must not be replayed: a
+    // later write of the row may have gone to the database without a mark, as the memtable no longer had the row.
+    private bool IsFlushed(RecordRow id, RedoSegment segment) =>
+        manifest is { Flushed: { } last, Segments: [var oldest, ..] }
+        && oldest.Salt == segment.Salt
+        && (id.Partition, id.Key).CompareTo((last.Partition, last.Key)) <= 0;
 }
+
+/// <summary>A range of bytes in a file of the redo log that held acknowledged writes and is no longer intact.</summary>
+/// <param name="File">The file's name.</param>
+/// <param name="From">The first byte.</param>
+/// <param name="To">The byte after the last one that is known to be lost.</param>
+internal sealed record LogGap(string File, int From, int To);

@@ -8,6 +8,8 @@ namespace Dynamo.Storage;
 /// <param name="salt">The random number that starts each of its frames.</param>
 internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
 {
+    private const int RowOverheadBytes = 48;
+
     public int Number => number;
 
     public RedoFile File => file;
@@ -26,18 +28,50 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
     /// <summary>The number of index terms that those entries have.</summary>
     public int LiveTerms { get; private set; }
 
-    /// <summary>Adds to <see cref="LiveRows"/> and <see cref="LiveTerms"/>. The amounts may be negative.</summary>
-    public void AddLive(int rows, int terms) => (LiveRows, LiveTerms) = (LiveRows + rows, LiveTerms + terms);
+    /// <summary>The size of those entries' records, keys and index rows. See <see cref="BytesOf"/>.</summary>
+    public long LiveBytes { get; private set; }
 
-    /// <summary>Returns a number that identifies an offset in this segment and orders it among all segments.</summary>
-    public long PositionOf(int offset) => ((long)number << 32) | (uint)offset;
+    /// <summary>The number of its records that <see cref="SupersededRecords"/> lists.</summary>
+    public int Marks { get; set; }
+
+    public SegmentExtent Extent => new(number, file.Slot, salt, Length, IsSealed, Marks);
+
+    /// <summary>Returns a number that identifies an offset in a segment and orders it among all segments.</summary>
+    public static long PositionOf(int segment, int offset) => ((long)segment << 32) | (uint)offset;
+
+    /// <summary>Returns the number of the segment that a position is in.</summary>
+    public static int NumberOf(long position) => (int)(position >> 32);
+
+    /// <summary>Returns the offset of a position within its segment.</summary>
+    public static int OffsetOf(long position) => (int)(position & int.MaxValue);
+
+    /// <summary>Returns the approximate size of a record's row and index rows, each of which repeats the key.</summary>
+    public static long BytesOf(Key key, long bodyBytes, int terms) =>
+        bodyBytes + ((1L + terms) * (key.BucketUtf8.Length + key.Name.Length + RowOverheadBytes));
+
+    /// <summary>Counts a <see cref="Memtable"/> entry that now refers to the segment.</summary>
+    public void AddLive(Key key, int bodyBytes, int terms)
+    {
+        LiveRows++;
+        LiveTerms += terms;
+        LiveBytes += BytesOf(key, bodyBytes, terms);
+    }
+
+    /// <summary>Reverses <see cref="AddLive"/>.</summary>
+    public void RemoveLive(Key key, int bodyBytes, int terms)
+    {
+        Invariant.Holds(LiveRows > 0, "A segment of the redo log loses a record that it does not have.");
+        LiveRows--;
+        LiveTerms -= terms;
+        LiveBytes -= BytesOf(key, bodyBytes, terms);
+    }
 }
 
 /// <summary>The location and summary of a record in the redo log. The body itself stays in the file.</summary>
 internal readonly record struct LoggedRow(
     RedoSegment Segment, int Offset, int BodyBytes, uint Sum, ulong Generation, ulong Floor, RowKind Kind)
 {
-    public long Position => Segment.PositionOf(Offset);
+    public long Position => RedoSegment.PositionOf(Segment.Number, Offset);
 
     public RowSize Size => new(Kind == RowKind.Deleted, BodyBytes);
 

@@ -1,0 +1,53 @@
+using SQLitePCL;
+
+namespace Dynamo.Storage;
+
+/// <summary>Detects that SQLite's write-ahead log has lost synced commits.</summary>
+/// <remarks>
+/// SQLite silently drops everything from the first invalid frame. The commit count that remains is compared with two
+/// lower bounds: the watermark, and the count in the database file, because a checkpoint copies only synced commits.
+/// </remarks>
+internal static class WalCheck
+{
+    /// <summary>Rejects a database that lacks synced commits, and leaves its files as they are.</summary>
+    /// <param name="connection">A connection that has not read yet.</param>
+    /// <param name="path">The path of its database.</param>
+    /// <param name="watermark">The watermark, or null if there is none.</param>
+    /// <exception cref="SqliteFailure">The database lacks commits or cannot be read.</exception>
+    public static void Run(Connection connection, string path, Watermark? watermark)
+    {
+        // A checkpoint of the frames before the damage would overwrite newer pages that a salvage can use.
+        connection.CheckpointOnClose(false);
+        var found = CommitCount.Read(connection);
+        var missing = Math.Max(watermark?.Commits.AheadOf(found) ?? 0, CheckpointedAheadOf(found, path));
+        if (missing > 0)
+        {
+            throw new SqliteFailure(
+                raw.SQLITE_CORRUPT,
+                $"it lacks its last {missing} commits, because its write-ahead log is corrupt, truncated or missing");
+        }
+
+        // SQLite reads the missing part of a last page as zeros. A checkpoint on a full disk can also leave such a
+        // page, but then the write-ahead log still has it, and the check passes.
+        if (new FileInfo(path).Length % connection.Number("PRAGMA page_size") != 0 && connection.FindDamagedPage() is not null)
+            throw new SqliteFailure(raw.SQLITE_CORRUPT, "the file is truncated");
+        connection.CheckpointOnClose(true);
+    }
+
+    /// <summary>Returns by how many commits the database file alone is ahead of a count.</summary>
+    public static ulong CheckpointedAheadOf(CommitCount? found, string path)
+    {
+        if (found is null || new FileInfo(path + "-wal") is not { Exists: true, Length: > 0 }) return 0;
+        try
+        {
+            var options = new SqliteOptions { Folder = Path.GetDirectoryName(path)!, IgnoresWal = true };
+            using var file = new Connection(path, options, readOnly: true);
+            return CommitCount.Read(file)?.AheadOf(found) ?? 0;
+        }
+        catch (SqliteFailure)
+        {
+            // The file alone is inconsistent if a crash interrupted a checkpoint.
+            return 0;
+        }
+    }
+}
