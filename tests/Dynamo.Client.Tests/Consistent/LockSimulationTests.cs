@@ -4,7 +4,10 @@ using Dynamo.Testing;
 namespace Dynamo.Client.Tests.Consistent;
 
 /// <summary>Real locks on a virtual cluster, with cancellations, pauses, skewed clocks and node failures.</summary>
-/// <remarks>Set <c>DYNAMO_LOCK_SEEDS</c> to run more seeds.</remarks>
+/// <remarks>
+/// Set <c>DYNAMO_LOCK_SEEDS</c> to run more seeds. In about one of 200, the first attempt fails because the returning
+/// third node causes one of the longer waits that docs/guide/strong-consistency.md lists under "Abandoned locks".
+/// </remarks>
 public sealed class LockSimulationTests
 {
     private static readonly int Seeds =
