@@ -43,7 +43,7 @@ public static class DataFolder
                 throw new StorageOpenException($"The data folder {path} belongs to another cluster: {DescribeMismatch(founding, cluster)}. Restore the original settings, or use another directory.");
 
             // Earlier versions created these files readable by everyone.
-            foreach (var name in (string[])[SqliteEngine.FileName, SqliteEngine.FileName + LogShim.Suffix])
+            foreach (var name in (string[])[SqliteEngine.FileName, SqliteEngine.FileName + "-wal"])
                 PrivateFiles.TryRestrict(Path.Combine(path, name));
 
             string Found(string name) =>

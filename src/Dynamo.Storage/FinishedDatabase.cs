@@ -15,7 +15,7 @@ internal static class FinishedDatabase
     {
         // The first column is 1 if another connection prevented the checkpoint.
         if (Use(path, static database => database.Number("PRAGMA wal_checkpoint(TRUNCATE)")) != 0
-            || new FileInfo(path + LogShim.Suffix) is { Exists: true, Length: > 0 })
+            || new FileInfo(path + "-wal") is { Exists: true, Length: > 0 })
             throw new IOException($"{path} is incomplete: its write-ahead log could not be checkpointed.");
     }
 

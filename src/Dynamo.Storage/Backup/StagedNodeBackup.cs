@@ -33,7 +33,7 @@ internal sealed class StagedNodeBackup : IDisposable
         PrivateFiles.TryRestrict(store);
 
         // Left by an attempt that was interrupted after its download.
-        File.Delete(store + LogShim.Suffix);
+        File.Delete(store + "-wal");
         File.Delete(Path.Combine(_staging, BackupManifest.FileName));
         _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
     }

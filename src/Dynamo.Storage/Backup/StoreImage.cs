@@ -16,7 +16,7 @@ internal sealed class StoreImage : IStoreImage
     // The first two are SQLITE_FCNTL_FILE_POINTER and SQLITE_FCNTL_JOURNAL_POINTER.
     private const int FilePointer = 7, JournalPointer = 28, MaxReadBytes = 1 << 20;
 
-    // The offsets of xRead and xFileSize in sqlite3_io_methods; see LogShim.
+    // The offsets of xRead and xFileSize in sqlite3_io_methods, which is a file's table of functions.
     private static readonly int ReadOffset = 2 * nint.Size, SizeOffset = 6 * nint.Size;
 
     private readonly string _path;

@@ -22,7 +22,6 @@ internal sealed class WriterConnection : Connection
     private readonly LargeBodies _bodies;
     private readonly IndexTable _index;
     private readonly Func<long> _nextLargeId;
-    private readonly LogShim? _shim;
     private Statement? _selectRecord;
 
     /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
@@ -54,23 +53,12 @@ internal sealed class WriterConnection : Connection
             _putRedoState = Prepare("INSERT OR REPLACE INTO redo VALUES (?1, ?2, ?3)");
             _putSuperseded = Prepare("INSERT OR REPLACE INTO superseded_row VALUES (?1, ?2, ?3, ?4, ?5)");
             _updateCounts = Prepare("UPDATE tally SET records = records + ?1, tombstones = tombstones + ?2");
-            // Reading the schema has opened the log.
-            if (options.Sync == SyncMode.Full) _shim = LogShim.TryAttach(Handle, path + LogShim.Suffix);
         }
         catch
         {
             Dispose();
             throw;
         }
-    }
-
-    /// <summary>The number of log syncs made through <see cref="LogShim"/>.</summary>
-    public long LogSyncs => _shim?.Syncs ?? 0;
-
-    public override void Dispose()
-    {
-        _shim?.Dispose();
-        base.Dispose();
     }
 
     /// <summary>Begins a transaction, waiting for the write lock.</summary>
