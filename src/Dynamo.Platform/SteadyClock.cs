@@ -1,13 +1,16 @@
 namespace Dynamo.Platform;
 
-/// <summary>A monotonic clock that starts at wall-clock time and slews toward it.</summary>
+/// <summary>A monotonic clock that starts at wall-clock time and follows it.</summary>
 /// <remarks>
 /// Deadlines need a clock that never goes back, and last-write-wins timestamps need one that does not drift. This one
-/// follows the monotonic counter and is corrected by at most 1 ms per second. Thread-safe.
+/// follows the monotonic counter and is corrected by at most 1 ms per second. If it falls more than a second behind, it
+/// steps forward instead, because the counter stops while the machine is suspended: .NET reads CLOCK_MONOTONIC on Linux
+/// and CLOCK_UPTIME_RAW on macOS. Windows' counter includes sleep, but a hypervisor can stop any guest's. Thread-safe.
 /// </remarks>
 internal sealed class SteadyClock
 {
-    private const long CheckIntervalMicroseconds = 1_000_000, MaxStepMicroseconds = 1_000;
+    private const long CheckIntervalMicroseconds = 1_000_000, MaxSlewMicroseconds = 1_000;
+    private const long MaxLagMicroseconds = 1_000_000;
     private const int MaxSamples = 10;
     private static readonly TimeSpan MaxSampleDuration = TimeSpan.FromMicroseconds(20);
     private readonly Lock _lock = new();
@@ -16,6 +19,7 @@ internal sealed class SteadyClock
     private long _nextCheck = CheckIntervalMicroseconds;
     private readonly TimeProvider _time;
     private long _last;
+    private long _stepped;
 
     public SteadyClock(TimeProvider time)
     {
@@ -29,11 +33,17 @@ internal sealed class SteadyClock
     {
         get
         {
+            // Checked on every call, or the first writes after a resume would get expiry times that have already passed.
+            var wall = Microseconds(_time.GetUtcNow() - DateTimeOffset.UnixEpoch);
             var elapsed = Microseconds(_time.GetElapsedTime(_started));
-            if (elapsed >= Volatile.Read(ref _nextCheck)) Slew(elapsed);
+            if (wall - (Volatile.Read(ref _offset) + elapsed) > MaxLagMicroseconds) Step();
+            else if (elapsed >= Volatile.Read(ref _nextCheck)) Slew(elapsed);
             return NeverBackwards(Volatile.Read(ref _offset) + elapsed);
         }
     }
+
+    /// <summary>The sum of all forward steps. It changes before <see cref="Now"/> returns a stepped time.</summary>
+    public TimeSpan Stepped => TimeSpan.FromMicroseconds(Volatile.Read(ref _stepped));
 
     private static long Microseconds(TimeSpan span) => span.Ticks / TimeSpan.TicksPerMicrosecond;
 
@@ -69,13 +79,24 @@ internal sealed class SteadyClock
         return last;
     }
 
+    private void Step()
+    {
+        lock (_lock)
+        {
+            var lag = WallClockAt(_time, _started) - _offset;
+            if (lag <= MaxLagMicroseconds) return;
+            Volatile.Write(ref _stepped, _stepped + lag);
+            Volatile.Write(ref _offset, _offset + lag);
+        }
+    }
+
     private void Slew(long elapsed)
     {
         lock (_lock)
         {
             if (elapsed < _nextCheck) return;
             var error = WallClockAt(_time, _started) - _offset;
-            Volatile.Write(ref _offset, _offset + Math.Clamp(error, -MaxStepMicroseconds, MaxStepMicroseconds));
+            Volatile.Write(ref _offset, _offset + Math.Clamp(error, -MaxSlewMicroseconds, MaxSlewMicroseconds));
             Volatile.Write(ref _nextCheck, elapsed + CheckIntervalMicroseconds);
         }
     }

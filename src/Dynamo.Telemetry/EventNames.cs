@@ -14,6 +14,8 @@ public static class EventNames
     public const string ClockOff = "clock_off";
     /// <summary>Clock skew is within the limit again.</summary>
     public const string ClockRight = "clock_right";
+    /// <summary>The node's clock has stepped forward to follow the system clock.</summary>
+    public const string ClockStepped = "clock_stepped";
     public const string NodeMoved = "node_moved";
     public const string StoreFailed = "store_failed";
     public const string StoreRolledBack = "store_rolled_back";

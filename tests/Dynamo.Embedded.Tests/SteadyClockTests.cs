@@ -25,7 +25,7 @@ public class SteadyClockTests
     }
 
     [Fact]
-    public void A_wall_clock_step_is_followed_gradually_and_monotonically()
+    public void A_small_wall_clock_step_is_followed_gradually_and_monotonically()
     {
         var machine = new BusyMachine();
         var clock = new SteadyClock(machine);
@@ -45,13 +45,40 @@ public class SteadyClockTests
         }
     }
 
-    /// <summary>A time source that simulates a 300 ms stall before each of the next few wall clock readings.</summary>
+    [Fact]
+    public void The_first_reading_after_a_suspend_is_correct_and_the_clock_never_steps_back()
+    {
+        var (machine, night) = (new BusyMachine(), TimeSpan.FromHours(8));
+        var clock = new SteadyClock(machine);
+        machine.Set(night);
+        var resumed = clock.Now;
+        Assert.InRange(resumed - machine.Wall, -10, 10);
+        Assert.InRange((clock.Stepped - night).TotalMicroseconds, -10, 10);
+
+        machine.Set(-night);
+        machine.Pass(TimeSpan.FromSeconds(2));
+        Assert.InRange(clock.Now - resumed, 1_998_000, 2_002_000);
+    }
+
+    [Fact]
+    public void A_long_pause_between_two_readings_is_not_a_step()
+    {
+        var machine = new BusyMachine { Pause = TimeSpan.FromSeconds(5) };
+        var clock = new SteadyClock(machine);
+        machine.Pauses = 3;
+        Assert.InRange(clock.Now, 0, machine.Wall);
+        Assert.Equal(TimeSpan.Zero, clock.Stepped);
+    }
+
+    /// <summary>A time source that simulates a stall before each of the next few wall clock readings.</summary>
     private sealed class BusyMachine : TimeProvider
     {
         private long _ticks = TimeSpan.TicksPerDay;
         private long _set;
 
         public int Pauses { get; set; }
+
+        public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(300);
 
         /// <summary>Microseconds since 1970.</summary>
         public long Wall => (_ticks + _set) / TimeSpan.TicksPerMicrosecond;
@@ -66,7 +93,7 @@ public class SteadyClockTests
 
         public override DateTimeOffset GetUtcNow()
         {
-            if (Pauses-- > 0) Pass(TimeSpan.FromMilliseconds(300));
+            if (Pauses-- > 0) Pass(Pause);
             return DateTimeOffset.UnixEpoch.AddTicks(_ticks + _set);
         }
     }

@@ -14,10 +14,12 @@ namespace Dynamo.Actors;
 /// <param name="sharesBuffers">Whether to use per-thread buffers, because hundreds of such actors exist.</param>
 internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool sharesBuffers = false) : UntypedActor
 {
-    private const double MinDelayMs = 1, MaxDelayMs = 24 * 60 * 60 * 1_000;
+    // The maximum bounds how late an idle state machine runs after a clock step, which timers do not follow.
+    private const double MinDelayMs = 1, MaxDelayMs = 60_000;
     private readonly EffectBuffers? _ownBuffers = sharesBuffers ? null : new EffectBuffers();
     private Timer? _timer;
     private Instant _timerDeadline = Instant.Never;
+    private TimeSpan _clockStepped;
 
     // The store rejects a write if another has failed since the state machine read the data that it is based on.
     private long _failuresBeforeInput;
@@ -196,6 +198,14 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
     // resolution, because Akka's scheduler ticks only every 50 ms.
     private void ScheduleTimer(Instant now)
     {
+        if (Wiring.Clock.Stepped != _clockStepped)
+        {
+            // The running timer no longer fires at _timerDeadline, so later deadlines must not rely on it.
+            _clockStepped = Wiring.Clock.Stepped;
+            _timerDeadline = Instant.Never;
+            now = Wiring.Clock.Now;
+        }
+
         var deadline = machine.Deadline;
         if (deadline >= _timerDeadline) return;
         _timerDeadline = deadline;

@@ -54,4 +54,7 @@ internal sealed class NodeClock(TimeProvider time)
     private readonly SteadyClock _clock = new(time);
 
     public Instant Now => new(_clock.Now);
+
+    /// <inheritdoc cref="SteadyClock.Stepped"/>
+    public TimeSpan Stepped => _clock.Stepped;
 }

@@ -13,6 +13,7 @@ internal sealed class RingActor : MachineActor
     private readonly Dictionary<RequestId, TaskCompletionSource<Outcome>> _pendingUpdates = [];
     private readonly Dictionary<RequestId, IOutcomeReceiver> _receivers = [];
     private Instant _nextSelfCheckAt;
+    private TimeSpan _loggedClockSteps;
 
     /// <summary>Loads the ring from the store.</summary>
     /// <remarks><c>ready</c> completes with the first view, or fails with <see cref="DynamoStartException"/>.</remarks>
@@ -22,7 +23,12 @@ internal sealed class RingActor : MachineActor
     }
 
     private RingActor(NodeWiring wiring, TaskCompletionSource ready, ClusterViewManager ring)
-        : base(wiring, ring) => (_ready, _ring) = (ready, ring);
+        : base(wiring, ring)
+    {
+        _ready = ready;
+        _ring = ring;
+        ring.Clocks.Stepped = () => wiring.Clock.Stepped;
+    }
 
     protected override void PreStart()
     {
@@ -37,6 +43,7 @@ internal sealed class RingActor : MachineActor
         switch (message)
         {
             case PeerActive active:
+                _ring.Clocks.OnHeard(active.Node, now, Effects);
                 _ring.OnHeard(active.Node, Effects);
                 return true;
             case ClusterVerdict verdict:
@@ -67,6 +74,7 @@ internal sealed class RingActor : MachineActor
     protected override void OnStep()
     {
         var now = Wiring.Clock.Now;
+        LogClockStep();
         if (now < _nextSelfCheckAt || !_ring.Health.TryStartSelfCheck(now)) return;
         _nextSelfCheckAt = now + (Wiring.Settings.PingEvery / 2);
         Wiring.Actors.Peers.Tell(SelfCheck.Instance);
@@ -105,6 +113,18 @@ internal sealed class RingActor : MachineActor
 
     private static void FailStartup(TaskCompletionSource ready, StoreFailedException fault) =>
         ready.TrySetException(new DynamoStartException($"The store cannot be read: {fault.Message}"));
+
+    private void LogClockStep()
+    {
+        var step = Wiring.Clock.Stepped - _loggedClockSteps;
+        if (step == TimeSpan.Zero) return;
+        _loggedClockSteps += step;
+        Wiring.Log(
+            EventLevel.Warning, EventNames.ClockStepped, "dynamo.node",
+            $"{Wiring.Self}'s clock has stepped forward by {step.TotalSeconds:0} s, "
+                + "because the machine was suspended or its system clock was set.",
+            ("seconds", Math.Round(step.TotalSeconds, 3)));
+    }
 
     private void OnAcceptanceChanged(string? rejection)
     {

@@ -9,8 +9,8 @@ namespace Dynamo.Core;
 /// </code>
 /// The offset is estimated as the midpoint, as in NTP, and counts as skewed only if both bounds exceed the limit. There
 /// is no reference clock, so a clock is wrong only if a majority of the members agree with each other and not with it.
-/// Without such a majority, as with two nodes, only the difference is reported. Nodes track their system clocks slowly,
-/// so a sample stays valid while its member is unreachable. Responses also give round-trip times (<see cref="Ways"/>).
+/// Without such a majority, as with two nodes, only the difference is reported. A sample stays valid while its member is
+/// unreachable, until this node's clock steps. Responses also give round-trip times (<see cref="Ways"/>).
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClockWatch
@@ -28,6 +28,11 @@ public sealed class ClockWatch
     private readonly SortedDictionary<NodeId, Member> _members = [];
     private List<NodeId> _skewedNodes = [];
     private long _round;
+    private Instant _nextRoundAt;
+
+    // The value of Stepped to which the samples belong, and the time at which it was noticed.
+    private TimeSpan _stepped;
+    private Instant _stepNoticedAt;
 
     /// <summary>Creates a monitor that has no samples yet.</summary>
     public ClockWatch(NodeId self, NodeSettings settings)
@@ -47,7 +52,10 @@ public sealed class ClockWatch
         ImmutableSortedDictionary<NodeId, TimeSpan>.Empty;
 
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
-    public Instant Deadline { get; private set; }
+    public Instant Deadline => (Stepped?.Invoke() ?? _stepped) == _stepped ? _nextRoundAt : default;
+
+    /// <summary>The source of the sum of the steps of this node's clock, if any. It is called on any thread.</summary>
+    internal Func<TimeSpan>? Stepped { get; set; }
 
     /// <summary>Returns the round-trip time to a member, or zero if it is nearby.</summary>
     public TimeSpan WayTo(NodeId node) => Ways.GetValueOrDefault(node);
@@ -71,9 +79,12 @@ public sealed class ClockWatch
     /// <summary>Handles a member's clock query or response.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
+        DropSamplesIfStepped(now, effects);
         if (message is ClockAsk ask) effects.Send(from, new ClockIs(ask.At, now));
         if (message is not ClockIs response || response.Asked > now || !_members.TryGetValue(from, out var member))
             return;
+        // The query was timed by the clock as it was before the step.
+        if (response.Asked < _stepNoticedAt) return;
         var (roundTrip, ahead) = (now - response.Asked, response.Shown - now);
         if (member.Distance.AddSample(roundTrip))
             Ways = member.Distance.RoundTrip == TimeSpan.Zero ? Ways.Remove(from)
@@ -94,8 +105,9 @@ public sealed class ClockWatch
     /// <summary>Advances the time, and queries the members that are due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        if (now < Deadline) return;
-        Deadline = now + _settings.GossipEvery;
+        DropSamplesIfStepped(now, effects);
+        if (now < _nextRoundAt) return;
+        _nextRoundAt = now + _settings.GossipEvery;
         _round++;
         if (!IsEnabled) return;
         foreach (var (node, member) in _members.Where(m => m.Value.NextQueryRound <= _round)
@@ -103,6 +115,35 @@ public sealed class ClockWatch
         {
             member.NextQueryRound = _round + Math.Min(++member.QueryCount, RoundsBetweenQueries);
             effects.Send(node, new ClockAsk(now));
+        }
+
+        UpdateVerdict();
+    }
+
+    /// <summary>Handles a sign of life from a member, and queries it at once if its clock is still unknown.</summary>
+    /// <remarks>Earlier queries were probably sent before the connection was open.</remarks>
+    internal void OnHeard(NodeId node, Instant now, Effects effects)
+    {
+        DropSamplesIfStepped(now, effects);
+        if (!IsEnabled || _members.GetValueOrDefault(node) is not { Ahead: null } member) return;
+        if (now < member.NextPromptAt) return;
+        member.NextPromptAt = now + (_settings.GossipEvery / 4);
+        effects.Send(node, new ClockAsk(now));
+    }
+
+    // A step may be a resume or a wrongly set system clock, and only new samples can tell which.
+    private void DropSamplesIfStepped(Instant now, Effects effects)
+    {
+        if (Stepped?.Invoke() is not { } stepped || stepped == _stepped) return;
+        _stepped = stepped;
+        _stepNoticedAt = now;
+        foreach (var (node, member) in _members)
+        {
+            member.Ahead = null;
+            member.IsSkewed = false;
+            member.QueryCount = 0;
+            member.NextQueryRound = _round + 2;
+            if (IsEnabled) effects.Send(node, new ClockAsk(now));
         }
 
         UpdateVerdict();
@@ -118,7 +159,8 @@ public sealed class ClockWatch
         var others = isTrusted ? [] : LargestAgreeingGroup(skewed);
         var isWrong = others.Count * 2 > clusterSize;
         // Offsets jitter with every sample, so they alone do not cause a new verdict.
-        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong
+        var basis = new ClockVerdict.Basis(_stepped, IsEnabled && clusterSize > 1 ? Stepped : null);
+        if (Verdict.IsTrusted == isTrusted && Verdict.IsWrong == isWrong && Verdict.Samples == basis
             && skewed.Select(static m => m.Key).SequenceEqual(_skewedNodes)) return;
         _skewedNodes = [.. skewed.Select(static m => m.Key)];
         Verdict = new ClockVerdict(isTrusted, isWrong,
@@ -126,7 +168,10 @@ public sealed class ClockWatch
             : skewed.Count == 0 ? ""
             : isTrusted ? string.Join(' ', skewed.Select(static m => DescribeSkew(m.Key, m.Value.Ahead!.Value)))
             : $"The clocks of {string.Join(" and ", _skewedNodes.Append(_self).Order())} differ by "
-                + $"{FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.");
+                + $"{FormatDuration(skewed.Max(static m => m.Value.Ahead!.Value.Duration()))}.")
+        {
+            Samples = basis,
+        };
     }
 
     // Returns the largest group of clocks that agree with each other; the input is sorted by offset.
@@ -157,6 +202,7 @@ public sealed class ClockWatch
         public bool IsSkewed { get; set; }
         public int QueryCount { get; set; }
         public long NextQueryRound { get; set; }
+        public Instant NextPromptAt { get; set; }
     }
 }
 
@@ -173,6 +219,22 @@ public sealed record ClockVerdict(bool IsTrusted, bool IsWrong, string Doubt)
     /// <summary>The verdict when no skew is known.</summary>
     public static readonly ClockVerdict Trusted = new(true, false, "");
 
+    /// <summary>Whether a majority, counting this node, agrees with it. Read it after the time that it is for.</summary>
+    /// <remarks>
+    /// It turns false at the moment of a clock step. Other state machines see the stepped time before the next verdict
+    /// can be published, and must not discard values in between.
+    /// </remarks>
+    public bool IsTrusted { get => field && !Samples.IsOutdated; init; } = IsTrusted;
+
+    /// <summary>The state of this node's clock when the samples were taken.</summary>
+    internal Basis Samples { get; init; }
+
     /// <summary>The reason why the node rejects requests because of its clock, or "" if it does not.</summary>
     public string Absence => IsWrong ? Doubt : "";
+
+    /// <summary>The sum of a clock's steps at one time, and its source; null if trust needs no samples.</summary>
+    internal readonly record struct Basis(TimeSpan Stepped, Func<TimeSpan>? Source)
+    {
+        public bool IsOutdated => Source is not null && Source() != Stepped;
+    }
 }

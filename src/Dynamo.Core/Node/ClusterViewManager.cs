@@ -59,6 +59,8 @@ internal sealed class ClusterViewManager : INodeMachine
 
     public Membership Membership { get; }
 
+    public ClockWatch Clocks => _clocks;
+
     /// <inheritdoc cref="FailureDetector.Health"/>
     public LocalHealth Health => _detector.Health;
 

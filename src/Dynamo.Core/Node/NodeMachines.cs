@@ -46,7 +46,8 @@ internal sealed class NodeMachines(
 
     public HintRehoming CreateHintRehoming() => new(store, settings, entropy(), BackgroundShare);
 
-    public Reaper CreateReaper() => new(settings, entropy(), BackgroundShare, founding.ClusterId);
+    public Reaper CreateReaper() =>
+        new(settings, entropy(), BackgroundShare, founding.ClusterId, PartitionsHeld(new Effects()));
 
     public ConsensusMachine CreateConsensus() => new(self, store, settings, entropy())
     {

@@ -187,6 +187,9 @@ internal sealed class PeerConnections(
     {
         foreach (var peer in _peers.Values.Where(peer => peer.IsMember && peer.Address == byAddress))
         {
+            // A member that reaches this node under another node's stale address quarantines it for that address only,
+            // and reports that in the same way. A real quarantine ends the messages of a member that used to send them.
+            if (!peer.IsIdentified || now - peer.LastMessageAt < Acceptance.YesHolds) continue;
             _handshakes.OnRejectedBy(peer.Node, PeerRejection.Quarantined, hasOtherKey: false, isMutual: false, now);
             effects.Add(new LogRejectedBy($"{peer.Node} at {byAddress}", PeerRejection.Quarantined));
         }

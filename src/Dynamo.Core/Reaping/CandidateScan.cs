@@ -8,10 +8,10 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class CandidateScan(ReplicaContext node, ReplicaRows rows)
 {
-    private const int PageSize = 200;
+    /// <summary>The wait for anti-entropy to build the Merkle trees, which makes the first scan unnecessary.</summary>
+    public static readonly TimeSpan FirstScanDelay = TimeSpan.FromMinutes(1);
 
-    // Anti-entropy normally builds the Merkle trees before this, which makes the first scan unnecessary.
-    private static readonly TimeSpan FirstScanDelay = TimeSpan.FromMinutes(1);
+    private const int PageSize = 200;
     private State _state;
     private Instant _firstScanAt = Instant.Never;
     private Key? _cursor;
@@ -30,6 +30,17 @@ internal sealed class CandidateScan(ReplicaContext node, ReplicaRows rows)
 
     /// <summary>Whether the partition may have candidates that a scan has yet to find.</summary>
     public bool HasRowsLeft => IsRunning || _state == State.Paused || rows.Reaping.HasOverflowed;
+
+    /// <summary>Whether the rows from before the restart have yet to be read.</summary>
+    public bool OwesFirstScan => _state is State.NeverScanned or State.FirstScan;
+
+    /// <summary>Starts the first scan without further delay, if it is needed.</summary>
+    public void StartFirstScan(Instant now)
+    {
+        if (_state != State.NeverScanned) return;
+        _firstScanAt = now;
+        StartIfNeeded(now);
+    }
 
     /// <summary>Starts or resumes the scan if it is needed.</summary>
     public void StartIfNeeded(Instant now)

@@ -40,26 +40,31 @@ public sealed class Reaper : INodeMachine
     /// <param name="entropy">A random seed, so that request ids differ from those used before a restart.</param>
     /// <param name="share">The fraction of the batch size that <see cref="BackgroundPace"/> allows; 1 if null.</param>
     public Reaper(NodeSettings settings, ulong entropy, Func<double>? share = null)
-        : this(settings, entropy, share, "")
+        : this(settings, entropy, share, "", [])
     {
     }
 
-    internal Reaper(NodeSettings settings, ulong entropy, Func<double>? share, string clusterId)
+    internal Reaper(
+        NodeSettings settings, ulong entropy, Func<double>? share, string clusterId, IEnumerable<PartitionId> held)
     {
         _clusterId = clusterId;
         _share = share ?? (static () => 1);
         _settings = settings;
         _nextId = entropy >> 16;
         _collector = new CandidateCollector(NextId);
-        _scans = new ScanScheduler(NextId, _share);
+        _scans = new ScanScheduler(NextId, _share, held);
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline => _settings.ReapEvery == TimeSpan.Zero
-        ? Instant.Never
+        ? _scans.Deadline
         : Instant.Min(_batch?.Deadline ?? _nextRound, _scans.Deadline);
 
-    void INodeMachine.OnView(ClusterView view, Instant now, Effects effects) => OnView(view);
+    void INodeMachine.OnView(ClusterView view, Instant now, Effects effects)
+    {
+        _scans.Start(now);
+        OnView(view);
+    }
 
     public void OnView(ClusterView view)
     {
@@ -96,7 +101,7 @@ public sealed class Reaper : INodeMachine
         {
             _batch.OnTime(now, effects);
         }
-        else if (now >= _nextRound)
+        else if (now >= _nextRound && _settings.ReapEvery > TimeSpan.Zero)
         {
             // A busy replica may still be holding up the previous round. Reap what the others have offered.
             StartBatch(now, effects);

@@ -76,8 +76,13 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
     {
         if (request.IsScan)
         {
+            _scan.StartFirstScan(now);
             _scan.ReadPage(now, effects);
-            return new ReapCandidatesReply(request.Id, request.Partition, []) { NeedsScan = _scan.IsRunning };
+            return new ReapCandidatesReply(request.Id, request.Partition, [])
+            {
+                NeedsScan = _scan.IsRunning,
+                HasMore = _scan.OwesFirstScan,
+            };
         }
 
         var reply = rows.Reaping.Candidates(request, node.View, now);

@@ -123,12 +123,12 @@ public sealed class PeerConnectionsTests
     }
 
     [Fact]
-    public void A_quarantine_counts_as_a_rejection_unless_the_member_still_accepts_this_node()
+    public void A_quarantine_counts_as_a_rejection_only_if_the_members_messages_have_stopped()
     {
         _peers.OnHello(Connect(C, "c:1"), Hello(hearsYou: true), _now, _effects);
         _peers.OnQuarantined("c:1", _now, _effects);
-        _peers.OnQuarantined("x:1", _now += Acceptance.YesHolds, _effects);
-        Assert.Empty(_effects.OfType<ReportAcceptance>());
+        _peers.OnQuarantined("b:1", _now += Acceptance.YesHolds, _effects);
+        Expect();
         _peers.OnQuarantined("c:1", _now, _effects);
         Assert.Contains(new ReportAcceptance($"a is rejected by c: {PeerRejection.Quarantined}."), _effects);
     }
