@@ -107,6 +107,25 @@ public sealed class SafetyCommandTests : IDisposable
             """;
     }
 
+    [Theory]
+    [InlineData("groups_missing", "1. n lacks keys. Wait.")]
+    [InlineData("unresponsive", "1. n is refilling. Do not stop another node.")]
+    public async Task Status_reports_a_node_that_is_still_copying(string kind, string action)
+    {
+        await using var node = await FakeNode.Start();
+        node.On("GET /admin/cluster", 200, $$"""
+            {"name":"c","id":"1","self":"n","members":[{"name":"n","zone":"","reachable":true,"url":"{{node.Url}}"}]}
+            """);
+        node.On("GET /admin/node", 200, """{"name":"n","serving":true,"refilling":true}""");
+        node.On("GET /admin/safety", 200, $$"""
+            {"problems":[{"kind":"{{kind}}","node":"n","message":"n lacks keys.","remedy":"Wait."}]}
+            """);
+
+        var run = await node.Run("status");
+        Assert.Equal(1, run.ExitCode);
+        Assert.EndsWith($"Safe to stop a node: no.\n{action}", run.Text.ReplaceLineEndings("\n").Trim());
+    }
+
     private static async Task<EmbeddedCluster> Start(int nodes, string? data)
     {
         var cluster = await EmbeddedCluster.StartAsync(

@@ -27,6 +27,7 @@ public class MutantTests
         ["forget-membership"] = 243,
         ["hand-over-puts"] = 3,
         ["ignore-damage"] = 39,
+        ["ignore-groups"] = 13,
         ["ignore-hint-stamp"] = 38,
         ["index-first-owner"] = 201,
         ["keep-generation"] = 45,

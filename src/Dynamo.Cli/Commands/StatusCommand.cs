@@ -199,7 +199,8 @@ internal static class StatusActions
 
         var explained = rows.Where(static r => !r.Member.Reachable || r.Report?["serving"]?.ToString() != "true")
             .Select(static r => r.Member.Name);
-        actions.AddRange(SafetyActions.Remaining(problems, [.. explained]));
+        var refilling = rows.Where(static r => r.Report?["refilling"]?.ToString() == "true").Select(static r => r.Member.Name);
+        actions.AddRange(SafetyActions.Remaining(problems, [.. explained], refilling));
         if (rows.Select(static r => Text(r.Report?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
             actions.Add($"{link} See 'dynamo link' for details.");
         var hints = rows.Sum(static r => (r.Report?["hints"] as JsonObject)?.Sum(static h => Number(h.Value) ?? 0) ?? 0);

@@ -24,16 +24,28 @@ internal static class SafetyActions
     /// <summary>Returns the actions for nodes that lack data.</summary>
     /// <param name="problems">The findings.</param>
     /// <param name="explained">The nodes for which there is an action already.</param>
-    public static IEnumerable<string> Remaining(IReadOnlyList<SafetyFinding>? problems, IReadOnlyList<string> explained)
+    /// <param name="refilling">The nodes whose own status reports that they are refilling.</param>
+    public static IEnumerable<string> Remaining(
+        IReadOnlyList<SafetyFinding>? problems, IReadOnlyList<string> explained, IEnumerable<string> refilling)
     {
-        // Data moves during a membership change as a matter of course, and lost groups do not return by waiting.
-        var isChanging = problems?.Any(static problem => problem.Is(SafetyProblemKind.RingChanging)) == true;
-        var lost = problems?.Where(static p => p.Is(SafetyProblemKind.MajorityLost)).Select(static p => p.Type) ?? [];
-        return (problems ?? []).Where(problem => problem.Is(SafetyProblemKind.Unverified)
-                ? explained.Count == 0
-                : !isChanging && !lost.Contains(problem.Type) && (problem.Node is { } node
-                    ? !explained.Contains(node)
-                    : problem.Is(SafetyProblemKind.GroupsMoving)))
-            .Select(static problem => problem.ToString());
+        var found = problems ?? [];
+
+        // Data moves during a membership change as a matter of course.
+        if (found.Any(static problem => problem.Is(SafetyProblemKind.RingChanging))) return [];
+
+        // A node whose connections are saturated by its copy can miss the survey.
+        var unsurveyed = refilling.Except(explained).Where(node => problems is null
+            || found.Any(problem => problem.Node == node && problem.Is(SafetyProblemKind.Unresponsive))).ToList();
+        return unsurveyed.Select(static node => $"{node} is refilling. Do not stop another node.")
+            .Concat(found.Where(NeedsAction).Select(static problem => problem.ToString()));
+
+        bool NeedsAction(SafetyFinding problem)
+        {
+            // Lost groups do not return by waiting.
+            if (found.Any(lost => lost.Is(SafetyProblemKind.MajorityLost) && lost.Type == problem.Type)) return false;
+            if (problem.Node is { } node) return !explained.Contains(node) && !unsurveyed.Contains(node);
+            return problem.Is(SafetyProblemKind.GroupsMoving)
+                || (problem.Is(SafetyProblemKind.Unverified) && explained.Count == 0);
+        }
     }
 }

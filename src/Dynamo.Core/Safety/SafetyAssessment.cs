@@ -74,7 +74,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         foreach (var node in members)
         {
             if (Unknown.Contains(node))
-                yield return Of(Kind.Unresponsive, "is down or has not reported its state.", "Start it, or check its log.");
+                yield return Of(
+                    Kind.Unresponsive, "has not reported its state.",
+                    "Start it if it is down. Otherwise it may be starting or overloaded.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
 
@@ -94,7 +96,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                 "If the missing nodes still have their original disks, start them with those. Otherwise run "
                     + $"'dynamo bucket-type accept-loss {type} --confirm', which can lose acknowledged writes."),
             Kind.NoMajority => (
-                $"The consistent type {type} has no active majority in {partitions}, whose keys are unavailable.",
+                $"The consistent type {type} has no active majority in {partitions}, whose keys may be unavailable.",
                 "Start the nodes that are down, and wait for those that are copying."),
             Kind.GroupsMissing => ($"{node} lacks the keys of the consistent type {type} in {partitions}.", Wait),
             _ => ($"The consistent type {type} is moving to new owners in {partitions}.", Wait),

@@ -73,7 +73,7 @@ internal sealed class ConsistentRun
         if (!finished) return "Clients are still waiting for a response after an hour.";
         // Recovery proves nothing once the history is wrong.
         if (!Check().IsClean) return null;
-        return Recover() ?? _maintenance.Run(_workload)
+        return Recover() ?? (_maintenance.IsDue ? _maintenance.Run(_workload) ?? UseEveryKey() : null)
             ?? (Environment.LosesMajority ? _loss.Run() ?? UseEveryKey() : null) ?? RemoveEveryKey();
     }
 

@@ -12,19 +12,21 @@ internal sealed class MaintenanceOperator(Simulator simulator)
     private const double ShareOfRuns = 0.3;
     private const int Operations = 60;
 
-    private readonly Prng _random = new(simulator.Environment.Seed ^ 0x09E2A7);
+    private readonly Prng _random = new(simulator.Environment.Seed ^ 0x09E2A8);
     private readonly Queue<SimulatedNode> _remaining = [];
     private string _lastResponse = "no response";
     private int _disturbances;
     private bool _isDone;
 
+    /// <summary>Whether this run includes maintenance.</summary>
+    public bool IsDue { get; } = new Prng(simulator.Environment.Seed ^ 0x09E2A7).Chance(ShareOfRuns);
+
     /// <summary>The number of disks that have been replaced.</summary>
     public int DisksReplaced { get; private set; }
 
-    /// <summary>Maintains a settled cluster under load, in some runs. Returns the liveness violation, or null.</summary>
+    /// <summary>Maintains a settled cluster under load. Returns the liveness violation, or null.</summary>
     public string? Run(ConsistentWorkload workload)
     {
-        if (!_random.Chance(ShareOfRuns)) return null;
         foreach (var member in simulator.Members.OrderBy(_ => _random.Next())) _remaining.Enqueue(member);
         Ask();
         if (!workload.Run(Operations)) return "A request never ended during maintenance.";

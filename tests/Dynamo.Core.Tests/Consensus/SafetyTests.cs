@@ -68,6 +68,10 @@ public class SafetyTests
         var (first, second) = (c.Owners[0], c.Owners[1]);
         foreach (var node in c.Cluster.Nodes) c.Cluster.Kill(node);
         c.Cluster.Start(first);
+        Assert.NotEmpty(Survey(c, first).ObstaclesToData(first));
+
+        // The node loads its groups only after the rollback check has given up on its peers.
+        c.Run(10);
         var alone = Survey(c, first);
         Assert.NotEmpty(alone.ObstaclesToData(first));
         Assert.Equal([NoMajority, Unresponsive, Unresponsive], alone.Problems.Select(static p => p.Kind));

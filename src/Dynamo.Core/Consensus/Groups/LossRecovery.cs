@@ -82,22 +82,13 @@ internal sealed class LossRecovery(
     private void Examine(int offset)
     {
         var partition = _firstPartition + offset;
-        var reports = _members.ToDictionary(static member => member.Key, member => member.Value!.Reports[offset]);
-        var latest = reports.Values.Select(static report => report.Configuration).MaxBy(static c => c.Epoch)!;
-
-        // The roles of the voters that still have their store. One that has not learned the epoch yet will sync.
-        List<GroupRole> roles =
-        [
-            .. latest.Voters.Where(voter => _members.GetValueOrDefault(voter.Node)?.VoterId == voter.Id)
-                .Select(voter => reports[voter.Node])
-                .Select(report => report.Configuration.Equals(latest) ? report.Role : GroupRole.Syncing),
-        ];
-        if (latest.Epoch > 0 && roles.Count(static role => role == GroupRole.Active) >= latest.Majority) return;
+        var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
+        var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
+        if (group.HasMajority) return;
         _notServing++;
 
-        var canSync = roles.Contains(GroupRole.Active)
-            || latest.Sources.Count(n => IsSource(n, reports.GetValueOrDefault(n), latest)) >= latest.SourcesNeeded;
-        if (canSync && roles.Count(static role => role != GroupRole.Resigned) >= latest.Majority)
+        var latest = group.Latest;
+        if (!group.IsLost)
         {
             _lostIn.Remove(partition);
             return;
@@ -107,10 +98,6 @@ internal sealed class LossRecovery(
         if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) Force(new PartitionId(partition), latest);
         _lostIn[partition] = latest.Epoch;
     }
-
-    private static bool IsSource(NodeId node, GroupReport? report, GroupConfiguration latest) => report is not null
-        && (report.Configuration.Epoch == latest.Epoch ? report.IsSource && report.Configuration.Equals(latest)
-            : latest.IsForced || report.HasRowsFor(latest, node));
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {
