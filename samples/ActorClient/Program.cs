@@ -18,10 +18,11 @@ var config = ConfigurationFactory.ParseString("""
     """).WithFallback(DynamoRemote.DefaultConfig());
 using var system = ActorSystem.Create("shop", config);
 
-IActorRef node;
+// A selection keeps working after the node has restarted. The reference that ResolveOne returns would not.
+var node = system.ActorSelection(address + DynamoRemote.Path);
 try
 {
-    node = await system.ActorSelection(address + DynamoRemote.Path).ResolveOne(timeout);
+    await node.ResolveOne(timeout);
 }
 catch (ActorNotFoundException)
 {

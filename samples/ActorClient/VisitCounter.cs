@@ -19,18 +19,18 @@ internal sealed class VisitCounter : ReceiveActor, IWithTimers
     private long _lastTag;
 
     /// <summary>Creates the actor.</summary>
-    /// <param name="store">A node's command actor, or <see cref="DynamoClient.Actor"/>.</param>
+    /// <param name="store">The selection of a node's command actor, or <see cref="DynamoClient.Actor"/>.</param>
     /// <param name="page">The key of the counter.</param>
-    public VisitCounter(IActorRef store, string page)
+    public VisitCounter(ICanTell store, string page)
     {
-        Receive<RecordVisit>(_ => store.Tell(new Increment("visits", page)));
+        Receive<RecordVisit>(_ => store.Tell(new Increment("visits", page), Self));
 
         // This actor's commands for one key run in order, so the read includes the increments sent before it.
         Receive<GetVisitCount>(_ =>
         {
             var tag = ++_lastTag;
             _readers.Add(tag, Sender);
-            store.Tell(new Get("visits", page) { Tag = tag });
+            store.Tell(new Get("visits", page) { Tag = tag }, Self);
             // Akka.Remote delivers at most once, so the reply may never arrive.
             Timers.StartSingleTimer(tag, new NoReply(tag), Timeout);
         });

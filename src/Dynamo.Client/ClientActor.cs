@@ -331,7 +331,12 @@ internal sealed partial class ClientActor : UntypedActor
         // A ring from a node in this actor system has not passed through a connection, which would add the node's name.
         if (_localChannel?.IsGateway(Sender) == true) snapshot = snapshot with { Teller = _localChannel.Node };
         // An older ring may have outdated addresses.
-        if (snapshot.Version >= _router.RingVersion) _endpoints.Update(snapshot);
+        if (snapshot.Version >= _router.RingVersion)
+        {
+            _endpoints.Update(snapshot);
+            if (!_isFallback) _status.UnreachableMembers = [.. snapshot.Nodes.Where(static n => !n.Reachable).Select(static n => n.Id)];
+        }
+
         if (_localChannel is { } local && local.IsGateway(Sender)) _endpoints.Bind(local.Node, _contacts[0], now);
         else if (Sender is ClientConnection connection) _endpoints.OnRing(snapshot.Teller, connection, now);
         else _endpoints.OnRing(Sender.Path.Address, now);

@@ -1,3 +1,5 @@
+using Dynamo.Core;
+
 namespace Dynamo.Client;
 
 /// <summary>The state that the client's actor publishes to other threads.</summary>
@@ -7,6 +9,14 @@ internal sealed class ClientStatus
 
     /// <summary>The number of switches to and from the fallback cluster.</summary>
     public int ClusterSwitches => _clusterSwitches;
+
+    /// <summary>The members that were unreachable for the node that sent the ring last.</summary>
+    /// <remarks>The client's own connections would mislead: behind a load balancer it reaches only one node.</remarks>
+    public IReadOnlyList<NodeId> UnreachableMembers
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = [];
 
     /// <inheritdoc cref="DynamoClient.IsUsingFallback"/>
     public bool IsUsingFallback

@@ -24,6 +24,13 @@ internal static class ClientTelemetry
             HistogramBucketBoundaries = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10],
         });
 
+    private static readonly Counter<long> QuorumFallbacks = Meter.CreateCounter<long>(
+        "dynamo.client.quorum_fallbacks", "{operation}", "Reads and writes that missed their quorum and used one replica.");
+
+    /// <summary>Counts a "read" or a "write" that fell back to one replica.</summary>
+    public static void CountQuorumFallback(string operation) =>
+        QuorumFallbacks.Add(1, new("db.system.name", System), new("db.operation.name", operation));
+
     /// <summary>Whether the metric or the activities have a listener.</summary>
     public static bool IsEnabled => Duration.Enabled || Source.HasListeners();
 

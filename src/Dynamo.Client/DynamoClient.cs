@@ -12,15 +12,15 @@ namespace Dynamo.Client;
 /// <summary>A thread-safe client of a Dynamo cluster. Create one and share it across the application.</summary>
 /// <remarks>
 /// The client fetches the ring from a contact, refreshes it periodically, and sends each request directly to a healthy
-/// owner of its key, which saves a network hop. <c>Get</c>, <c>Put</c>, <c>Delete</c> and <c>Increment</c> report
-/// failures in their result, and throw only for invalid arguments, cancellation or a failing <see cref="Resolver"/>.
-/// <c>Read</c>, <c>Write</c> and <c>Update</c> work with objects, and throw <see cref="DynamoException"/> on failure.
-/// Most applications need only <see cref="IDynamoClient"/>, which this class implements.
+/// owner of its key, which saves a network hop. Most applications need only the methods of
+/// <see cref="IDynamoClient"/>, which work with objects and throw <see cref="DynamoException"/> on failure:
 /// <code>
-/// var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] });
-/// var read = await client.Get("carts", "alice");
-/// await client.Put("carts", "alice", "milk"u8.ToArray(), read.Context);
+/// await using var dynamo = DynamoClient.Start(system, new DynamoClientOptions { Contacts = ["127.0.0.1:18098"] });
+/// await dynamo.WriteAsync("notes", "alice", "milk");
+/// var note = await dynamo.ReadAsync&lt;string&gt;("notes", "alice");
 /// </code>
+/// The low-level <c>Get</c>, <c>Put</c>, <c>Delete</c> and <c>Increment</c> work with bytes and contexts. They report
+/// failures in their result, and throw only for invalid arguments, cancellation or a failing <see cref="Resolver"/>.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.5 and 6.4 (the partition-aware client).
 /// </remarks>
 public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
@@ -44,6 +44,8 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
         _indexes = options.Indexes;
         _format = options.Format;
+        var reporter = new QuorumFallbackReporter(message => log.Warning("{0}", message), TimeProvider.System);
+        Fallback = new QuorumFallback(IsAllowed: !options.RequireQuorum, reporter.Report);
         Admin = new DynamoAdmin(
             (request, cancel) => Send("admin", RequestRouter.KeyOf(request.Bucket), new AsyncRequest(request), cancel),
             options);
@@ -60,6 +62,9 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 
     /// <summary>Whether requests currently go to <see cref="DynamoClientOptions.FallbackContacts"/>.</summary>
     public bool IsUsingFallback => _status.IsUsingFallback;
+
+    /// <inheritdoc cref="ClientStatus.UnreachableMembers"/>
+    internal IReadOnlyList<NodeId> UnreachableMembers => _status.UnreachableMembers;
 
     /// <summary>Returns the fallback configuration for applications that address a node's actors by path.</summary>
     /// <remarks>

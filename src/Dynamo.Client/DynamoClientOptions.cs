@@ -73,6 +73,13 @@ public sealed record DynamoClientOptions
     /// </remarks>
     public bool CoordinateGets { get; init; }
 
+    /// <summary>Whether a call fails if it cannot reach its bucket's quorum; false by default.</summary>
+    /// <remarks>
+    /// If false, the calls for objects and CRDTs then fall back to one replica, unless their own options set a quorum.
+    /// The client counts such calls in the metric <c>dynamo.client.quorum_fallbacks</c>, and logs a warning.
+    /// </remarks>
+    public bool RequireQuorum { get; init; }
+
     /// <summary>The policy that chooses the first node for a request; an owner of its key by default.</summary>
     public RequestRouting Routing { get; init; }
 

@@ -23,13 +23,13 @@ internal sealed class Call(TimeSpan limit)
 
     /// <summary>Sends a request, and retries it after <see cref="Overloaded"/>, which means it had no effect.</summary>
     /// <param name="send">Sends the request with a given timeout.</param>
-    /// <param name="sendWithQuorumOfOne">Sends it with a quorum of one, or null if the caller specified a quorum.</param>
+    /// <param name="sendWithQuorumOfOne">Sends it with a quorum of one after a failure, or null if that is not allowed.</param>
     /// <param name="shouldFallBack">Returns whether an outcome justifies that fallback.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <param name="isIdempotent">Whether the request is idempotent. If not, one attempt gets all the time.</param>
     public async Task<Outcome> Send(
-        Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Task<Outcome>>? sendWithQuorumOfOne, Func<Outcome, bool> shouldFallBack,
-        CancellationToken cancellationToken, bool isIdempotent = true)
+        Func<TimeSpan, Task<Outcome>> send, Func<TimeSpan, Outcome, Task<Outcome>>? sendWithQuorumOfOne,
+        Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken, bool isIdempotent = true)
     {
         while (true)
         {
@@ -37,25 +37,38 @@ internal sealed class Call(TimeSpan limit)
             var timeout = sendWithQuorumOfOne is null || !isIdempotent ? _plan.Remaining(elapsed) : _plan.QuorumTimeout(elapsed);
             var outcome = await send(timeout).ConfigureAwait(false);
             // The whole timeout passed without a known node, so the request was never sent.
-            var isUnsent = outcome is NotReady && Elapsed - elapsed >= timeout;
-            if (sendWithQuorumOfOne is not null && HasTime && (isUnsent || shouldFallBack(outcome))) outcome = await sendWithQuorumOfOne(Remaining).ConfigureAwait(false);
+            // That says nothing about the quorum, so the next attempt must not lower it.
+            if (outcome is NotReady && Elapsed - elapsed >= timeout && sendWithQuorumOfOne is not null && HasTime) continue;
+            if (sendWithQuorumOfOne is not null && HasTime && shouldFallBack(outcome))
+                outcome = await sendWithQuorumOfOne(Remaining, outcome).ConfigureAwait(false);
             if (outcome is not Overloaded || !RetriesOnOverload || !await BackOff(cancellationToken).ConfigureAwait(false)) return outcome;
         }
     }
 
-    /// <summary>Reads with the bucket's R, falling back to one replica unless the caller specified R.</summary>
-    public Task<Outcome> Read(GetOptions options, Func<GetOptions, Task<Outcome>> execute, CancellationToken cancellationToken) => Send(
+    /// <summary>Reads with the bucket's R, falling back to one replica if allowed and the caller specified no R.</summary>
+    public Task<Outcome> Read(
+        Key key, GetOptions options, QuorumFallback fallback, Func<GetOptions, Task<Outcome>> execute,
+        CancellationToken cancellationToken) => Send(
         time => execute(options with { Timeout = time }),
-        options.R.IsDefault ? time => execute(options with { R = QuorumSize.One, Timeout = time }) : null,
+        options.R.IsDefault && fallback.IsAllowed
+            ? (time, missed) => Reported(execute(options with { R = QuorumSize.One, Timeout = time }), key, missed, fallback)
+            : null,
         static outcome => outcome is Unavailable { Kind: QuorumKind.R } or TimedOut { Kind: QuorumKind.R }, cancellationToken);
 
-    /// <summary>Writes with the bucket's W, falling back to one replica unless the caller specified W.</summary>
+    /// <summary>Writes with the bucket's W, falling back to one replica if allowed and the caller specified no W.</summary>
     public Task<Outcome> Write(
-        PutOptions options, Func<PutOptions, Task<Outcome>> execute, Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken,
-        bool isIdempotent = true) => Send(
-        time => execute(options with { Timeout = options.Timeout < time ? options.Timeout : time }),
-        options.W.IsDefault ? time => execute(options with { W = QuorumSize.One, Timeout = options.Timeout < time ? options.Timeout : time }) : null,
-        shouldFallBack, cancellationToken, isIdempotent);
+        Key key, PutOptions options, QuorumFallback fallback, Func<PutOptions, Task<Outcome>> execute,
+        Func<Outcome, bool> shouldFallBack, CancellationToken cancellationToken, bool isIdempotent = true)
+    {
+        return Send(
+            time => execute(Within(time)),
+            options.W.IsDefault && fallback.IsAllowed
+                ? (time, missed) => Reported(execute(Within(time) with { W = QuorumSize.One }), key, missed, fallback)
+                : null,
+            shouldFallBack, cancellationToken, isIdempotent);
+
+        PutOptions Within(TimeSpan time) => options with { Timeout = options.Timeout < time ? options.Timeout : time };
+    }
 
     /// <summary>Waits before a retry. Returns false if no time is left for one.</summary>
     public async Task<bool> BackOff(CancellationToken cancellationToken)
@@ -63,6 +76,14 @@ internal sealed class Call(TimeSpan limit)
         if (_plan.NextBackoff(Elapsed, Random.Shared.NextDouble()) is not { } pause) return false;
         await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         return true;
+    }
+
+    private static async Task<Outcome> Reported(Task<Outcome> attempt, Key key, Outcome missed, QuorumFallback fallback)
+    {
+        var outcome = await attempt.ConfigureAwait(false);
+        // A consistent bucket ignores the lower quorum.
+        if (outcome.IsSuccess && BucketTraits.Of(outcome) is not { IsConsistent: true }) fallback.Report(key, missed);
+        return outcome;
     }
 }
 

@@ -12,7 +12,8 @@ namespace Dynamo.Client;
 /// await client.Map("people", "alice").Update(p => p.Register("city").Assign("Oslo").Counter("visits").Increment());
 /// </code>
 /// Operations use the bucket's quorum and fall back to one replica if it cannot be met; the other replicas catch up
-/// later. To fail instead, set R or W in the options. Overload rejections are retried with backoff until the timeout.
+/// later. To fail instead, set R or W in the options, or <c>RequireQuorum</c> in the client's. Overload rejections are
+/// retried with backoff until the timeout.
 /// </remarks>
 public abstract partial class DataTypeStore
 {
@@ -25,6 +26,9 @@ public abstract partial class DataTypeStore
 
     /// <summary>The timeout of calls that specify none.</summary>
     private protected virtual TimeSpan DefaultTimeout => TimeSpan.FromSeconds(10);
+
+    /// <summary>The policy for calls that cannot reach their bucket's quorum.</summary>
+    private protected virtual QuorumFallback Fallback => QuorumFallback.Unreported;
 
     /// <summary>Returns a handle to a set. If an element is added and removed concurrently, the add wins.</summary>
     /// <param name="bucket">The bucket, 1 to 254 bytes. It must not use last-write-wins.</param>
@@ -96,7 +100,7 @@ public abstract partial class DataTypeStore
     {
         options ??= GetOptions.None;
         var outcome = await new Call(options.Timeout ?? DefaultTimeout)
-            .Read(options, effective => Execute(new GetRequest(storageKey, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
+            .Read(key, options, Fallback, effective => Execute(new GetRequest(storageKey, effective), cancellationToken), cancellationToken).ConfigureAwait(false);
         return outcome.IsSuccess ? outcome : throw new DynamoException(key, outcome);
     }
 
@@ -108,8 +112,10 @@ public abstract partial class DataTypeStore
     {
         options = (options ?? PutOptions.None) with { ReturnBody = false };
         var outcome = await new Call(options.Timeout ?? DefaultTimeout)
-            .Write(options, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isIdempotent).ConfigureAwait(false);
-        if (!outcome.IsSuccess && !(options.W.IsDefault && ReachedAReplica(outcome))) throw new DynamoException(key, outcome);
+            .Write(key, options, Fallback, effective => Execute(request(effective), cancellationToken), CanRetryWithOneReplica, cancellationToken, isIdempotent).ConfigureAwait(false);
+        if (outcome.IsSuccess) return;
+        if (!(options.W.IsDefault && Fallback.IsAllowed && ReachedAReplica(outcome))) throw new DynamoException(key, outcome);
+        Fallback.Report(key, outcome);
 
         bool CanRetryWithOneReplica(Outcome outcome) => outcome is Unavailable or TimedOut && !ReachedAReplica(outcome)
             && (isIdempotent || outcome is Unavailable { MayTakeEffect: false } or TimedOut { MayTakeEffect: false });

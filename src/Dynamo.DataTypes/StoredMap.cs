@@ -258,7 +258,8 @@ public sealed class MapUpdate
 
 /// <summary>Serializes a <see cref="SeenMap"/> to the same JSON that the HTTP API returns.</summary>
 /// <remarks>Its <c>context</c> property can be passed to <see cref="StoredMap.AsOf(string)"/>.</remarks>
-internal sealed class SeenMapJsonConverter : JsonConverter<SeenMap>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class SeenMapJsonConverter : JsonConverter<SeenMap>
 {
     public override void Write(Utf8JsonWriter writer, SeenMap value, JsonSerializerOptions options) =>
         DataJson.Write(writer, value.Value ?? DataValue.Plain(DataKind.Map), ContextString.Read(value.Version));

@@ -56,7 +56,7 @@ public static class DynamoServiceCollectionExtensions
         services.AddDynamoClient(_ => options, null);
 
     /// <summary>Adds a health check that reads from the cluster.</summary>
-    /// <remarks>It reports degraded on overload, or if only one replica or the fallback cluster responds.</remarks>
+    /// <remarks>It reports degraded if a node is down, on overload, or if only the fallback cluster responds.</remarks>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name.</param>
     /// <param name="failureStatus">The status to report if the read fails; unhealthy by default.</param>

@@ -2,7 +2,7 @@ namespace Dynamo.Client;
 
 /// <summary>The operations on the CRDT handles from <see cref="IDynamoClient.DataTypes"/>.</summary>
 /// <remarks>They follow the quorum rules of <see cref="IDynamoClient"/>, and throw in the same way.</remarks>
-public static class DataTypeExtensions
+public static partial class DataTypeExtensions
 {
     /// <summary>Adds an element to a set.</summary>
     public static Task AddAsync(

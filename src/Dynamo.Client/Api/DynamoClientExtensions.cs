@@ -28,4 +28,31 @@ public static class DynamoClientExtensions
     public static Task DeleteAsync(
         this IDynamoClient client, string bucket, string key, CancellationToken cancellationToken) =>
         client.DeleteAsync(bucket, key, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TryCreateAsync{T}"/>
+    public static Task<ConditionalResult> TryCreateAsync<T>(
+        this IDynamoClient client, string bucket, string key, T value, CancellationToken cancellationToken) =>
+        client.TryCreateAsync(bucket, key, value, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TryReplaceAsync{T}"/>
+    public static Task<ConditionalResult> TryReplaceAsync<T>(
+        this IDynamoClient client, string bucket, string key, T value, string version,
+        CancellationToken cancellationToken) =>
+        client.TryReplaceAsync(bucket, key, value, version, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TryDeleteAsync"/>
+    public static Task<ConditionalResult> TryDeleteAsync(
+        this IDynamoClient client, string bucket, string key, string version, CancellationToken cancellationToken) =>
+        client.TryDeleteAsync(bucket, key, version, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.ReadManyAsync{T}"/>
+    public static Task<IReadOnlyList<KeyResult<T>>> ReadManyAsync<T>(
+        this IDynamoClient client, string bucket, IEnumerable<string> keys, CancellationToken cancellationToken) =>
+        client.ReadManyAsync<T>(bucket, keys, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.WriteManyAsync{T}"/>
+    public static Task<IReadOnlyList<KeyResult>> WriteManyAsync<T>(
+        this IDynamoClient client, string bucket, IEnumerable<KeyValuePair<string, T>> values,
+        CancellationToken cancellationToken) =>
+        client.WriteManyAsync(bucket, values, null, cancellationToken);
 }

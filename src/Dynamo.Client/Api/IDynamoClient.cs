@@ -9,9 +9,9 @@ namespace Dynamo.Client;
 /// A bucket name has 1 to 255 bytes of UTF-8 and a key 1 to 4,096. <see cref="BucketName.Of"/> names a bucket in a
 /// bucket type.
 /// <para>Reads, writes, updates and deletes use the bucket's quorums, and fall back to a single replica if a quorum is
-/// unreachable. A quorum that is set in the call's options is never lowered. Overload rejections are retried until the
-/// timeout. Any other failure throws <see cref="DynamoException"/>. A write that failed or was cancelled may still take
-/// effect.</para>
+/// unreachable, unless <see cref="DynamoClientOptions.RequireQuorum"/> is set. A quorum that is set in the call's
+/// options is never lowered. Overload rejections are retried until the timeout. Any other failure throws
+/// <see cref="DynamoException"/>. A write that failed or was cancelled may still take effect.</para>
 /// <para>In a consistent bucket, every call on a key is linearizable and needs a majority of the key's owners. Quorum
 /// options are ignored, and a write is never sent again once it may have begun.</para>
 /// <para>Later versions may add members, so create test doubles with a mocking library.</para>

@@ -19,12 +19,14 @@ public sealed partial class DynamoClient
     /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Answers<ReadItem<T>> ReadMany<T>(
         string bucket, IEnumerable<string> keys, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         ReadMany<T>(keys.Select(key => BatchKey(bucket, key)), options, cancellationToken);
 
     /// <inheritdoc cref="ReadMany{T}(string,IEnumerable{string},GetOptions,CancellationToken)"/>
     /// <summary>Reads many objects concurrently. Each key succeeds or fails separately.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Answers<ReadItem<T>> ReadMany<T>(
         IEnumerable<Key> keys, GetOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -52,6 +54,7 @@ public sealed partial class DynamoClient
     /// <param name="options">Overrides of the bucket's properties, applied to each key.</param>
     /// <param name="cancellationToken">Cancels the call. Writes already sent may still take effect.</param>
     /// <returns>Results to await as a list in input order, or to enumerate as they arrive.</returns>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Answers<WriteAnswer> WriteMany<T>(
         string bucket, IEnumerable<KeyValuePair<string, T>> items, PutOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -59,6 +62,7 @@ public sealed partial class DynamoClient
 
     /// <inheritdoc cref="WriteMany{T}(string,IEnumerable{KeyValuePair{string,T}},PutOptions,CancellationToken)"/>
     /// <summary>Writes many objects concurrently, each replacing its key's current value.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Answers<WriteAnswer> WriteMany<T>(
         IEnumerable<KeyValuePair<Key, T>> items, PutOptions? options = null, CancellationToken cancellationToken = default)
     {

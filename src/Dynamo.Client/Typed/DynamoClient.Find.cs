@@ -30,6 +30,7 @@ public sealed partial class DynamoClient
     /// <exception cref="DynamoException">The query failed, and the results so far are incomplete.</exception>
     /// <exception cref="InvalidOperationException">The field is not registered in the client's options.</exception>
     /// <exception cref="ArgumentException">The term's type does not match the field's.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IAsyncEnumerable<ReadItem<T>> Find<T>(
         string bucket, string field, object term, CancellationToken cancellationToken = default) =>
         Find<T>(bucket, field, term, term, cancellationToken);
@@ -42,6 +43,7 @@ public sealed partial class DynamoClient
     /// <param name="to">The inclusive upper bound.</param>
     /// <param name="cancellationToken">Cancels the query.</param>
     /// <returns>The matching objects, ordered by term.</returns>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IAsyncEnumerable<ReadItem<T>> Find<T>(
         string bucket, string field, object from, object to, CancellationToken cancellationToken = default)
     {

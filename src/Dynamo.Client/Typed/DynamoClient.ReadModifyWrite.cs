@@ -157,7 +157,7 @@ public sealed partial class DynamoClient
         ArgumentNullException.ThrowIfNull(key);
         // A consistent read cannot fall back to one replica, so its only attempt gets all the time.
         if (IsKnownConsistent(key)) options = options with { R = QuorumSize.Quorum };
-        var outcome = await call.Read(options with { IncludeExpiry = true }, Attempt, cancellationToken)
+        var outcome = await call.Read(key, options with { IncludeExpiry = true }, Fallback, Attempt, cancellationToken)
             .ConfigureAwait(false);
         var read = outcome.IsSuccess ? new ReadAnswer(key, outcome) : throw new DynamoException(key, outcome);
         RememberIfConsistent(read);
@@ -171,7 +171,8 @@ public sealed partial class DynamoClient
         Key key, PendingWrite write, ReadOnlyMemory<byte> context, Call call, CancellationToken cancellationToken)
     {
         // If a retried write had taken effect after all, the result is two identical siblings, which merge cleanly.
-        var outcome = await call.Write(write.Options, Attempt, MissedQuorum, cancellationToken).ConfigureAwait(false);
+        var outcome = await call.Write(key, write.Options, Fallback, Attempt, MissedQuorum, cancellationToken)
+            .ConfigureAwait(false);
         return new WriteAnswer(key, outcome);
 
         Task<Outcome> Attempt(PutOptions attempt)

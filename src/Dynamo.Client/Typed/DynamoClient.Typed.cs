@@ -5,8 +5,8 @@ namespace Dynamo.Client;
 
 /// <content>Typed calls, which read and write objects and throw <see cref="DynamoException"/> on failure.</content>
 /// <remarks>
-/// Typed calls try the bucket's quorum first, and fall back to a single replica if it cannot be met. Set R and W in the
-/// options to fail instead. Requests that are rejected as overloaded are retried with backoff until the timeout.
+/// They are hidden from IntelliSense, because the methods of <see cref="IDynamoClient"/> do the same, with the same
+/// rules for quorums and retries.
 /// </remarks>
 public sealed partial class DynamoClient
 {
@@ -21,13 +21,16 @@ public sealed partial class DynamoClient
     /// <param name="cancellationToken">Cancels the wait for the result.</param>
     /// <exception cref="DynamoException">The read failed.</exception>
     /// <exception cref="FormatException">The stored value cannot be deserialized as this type.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<T?> Read<T>(string bucket, string key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         await Read<T>(Key.Of(bucket, key), options, cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<T?> Read<T>(string bucket, string key, CancellationToken cancellationToken) => Read<T>(bucket, key, null, cancellationToken);
 
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<T?> Read<T>(Key key, CancellationToken cancellationToken = default) => Read<T>(key, null, cancellationToken);
 
     /// <summary>Writes an object, replacing the key's current value.</summary>
@@ -38,10 +41,12 @@ public sealed partial class DynamoClient
     /// <param name="options">Overrides of the bucket's properties.</param>
     /// <param name="cancellationToken">Cancels the wait. The write may still take effect.</param>
     /// <exception cref="DynamoException">The write failed.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task Write<T>(string bucket, string key, T item, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         await Write<T>(Key.Of(bucket, key), item, options, cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc cref="Write{T}(string,string,T,PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task Write<T>(string bucket, string key, T item, CancellationToken cancellationToken) => Write(bucket, key, item, null, cancellationToken);
 
     /// <summary>Reads, modifies and writes an object, merging concurrent updates instead of losing them.</summary>
@@ -67,11 +72,13 @@ public sealed partial class DynamoClient
     /// <returns>The stored object, including any concurrent changes that were merged into it.</returns>
     /// <exception cref="DynamoException">The read or the write failed.</exception>
     /// <exception cref="InvalidOperationException">The bucket has no merge function.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<T?> Update<T>(
         string bucket, string key, Func<T?, T?> change, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         await Update<T>(Key.Of(bucket, key), change, options, cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc cref="Update{T}(string,string,Func{T,T},PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<T?> Update<T>(string bucket, string key, Func<T?, T?> change, CancellationToken cancellationToken) =>
         Update(bucket, key, change, null, cancellationToken);
 
@@ -84,11 +91,13 @@ public sealed partial class DynamoClient
 
     /// <summary>Reads a value, resolving its siblings. Returns null if the key is not found.</summary>
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<Value?> Read(Key key, GetOptions? options = null, CancellationToken cancellationToken = default) =>
         ValueOf(await ReadOrThrow(key, options ?? GetOptions.None, new Call(options?.Timeout ?? Timeout), cancellationToken).ConfigureAwait(false));
 
     /// <summary>Writes a value, replacing the key's current value.</summary>
     /// <inheritdoc cref="Write{T}(string,string,T,PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task Write(Key key, Value value, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(value);
@@ -101,6 +110,7 @@ public sealed partial class DynamoClient
     /// the instance that it was given, nothing is written, unless there are siblings to replace.
     /// </summary>
     /// <inheritdoc cref="Update{T}(string,string,Func{T,T},PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<Value?> Update(Key key, Func<Value?, Value?> change, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         UpdateValue(key, change, WriteRules.Of(options), cancellationToken);
 
@@ -110,6 +120,7 @@ public sealed partial class DynamoClient
     /// <param name="change">A function from the current value to the new one. Null means no value.</param>
     /// <param name="optionsOf">Returns the options for writing a changed or merged value (null for a delete).</param>
     /// <param name="cancellationToken">Cancels the wait. The update may still take effect.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<Value?> Update(
         Key key, Func<Value?, Value?> change, Func<Value?, PutOptions?> optionsOf, CancellationToken cancellationToken = default) =>
         Update(key, change, optionsOf, Timeout, cancellationToken);
@@ -121,6 +132,7 @@ public sealed partial class DynamoClient
     /// <param name="optionsOf">Returns the options for writing a changed or merged value (null for a delete).</param>
     /// <param name="timeout">The time limit for the whole update, 1 ms..1 h.</param>
     /// <param name="cancellationToken">Cancels the wait. The update may still take effect.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<Value?> Update(
         Key key, Func<Value?, Value?> change, Func<Value?, PutOptions?> optionsOf, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
@@ -146,6 +158,7 @@ public sealed partial class DynamoClient
 
     /// <summary>Reads an object. Returns <c>default</c> (null for reference types) if the key is not found.</summary>
     /// <inheritdoc cref="Read{T}(string,string,GetOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<T?> Read<T>(Key key, GetOptions? options, CancellationToken cancellationToken = default)
     {
         var value = await Read(key, options, cancellationToken).ConfigureAwait(false);
@@ -154,6 +167,7 @@ public sealed partial class DynamoClient
 
     /// <summary>Writes an object, replacing the key's current value.</summary>
     /// <inheritdoc cref="Write{T}(string,string,T,PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task Write<T>(Key key, T item, PutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(item);
@@ -163,6 +177,7 @@ public sealed partial class DynamoClient
 
     /// <summary>Reads, modifies and writes an object, merging concurrent updates instead of losing them.</summary>
     /// <inheritdoc cref="Update{T}(string,string,Func{T,T},PutOptions,CancellationToken)"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<T?> Update<T>(
         Key key, Func<T?, T?> change, PutOptions? options = null, CancellationToken cancellationToken = default) =>
         UpdateObject(key, change, WriteRules.Of(options), cancellationToken);
@@ -176,6 +191,8 @@ public sealed partial class DynamoClient
     // The members on which DataTypeStore builds its CRDT methods.
 
     private protected override IValueFormat Format => _format;
+
+    private protected override QuorumFallback Fallback { get; }
 
     private protected override Task<Outcome> Execute(ClientRequest request, CancellationToken cancellationToken) =>
         request switch

@@ -160,8 +160,10 @@ internal sealed class PropertyRequests(Gossip gossip, string clusterId, NodeSett
         }
     }
 
-    private IEnumerable<NodeId> Awaited(OpenRequest request) =>
-        Rings().SpokenLevel < PropertySync.Level ? [] : ReachablePeers().Except(request.Responded);
+    // A node that has not acknowledged its join serves no requests, and may be too old to read the message.
+    private IEnumerable<NodeId> Awaited(OpenRequest request) => Rings() is { SpokenLevel: >= PropertySync.Level } rings
+        ? ReachablePeers().Except(rings.Newcomers).Except(request.Responded)
+        : [];
 
     private static DynamoError TimeoutError(Phase phase, string peers) => new(
         ErrorCode.Unavailable,

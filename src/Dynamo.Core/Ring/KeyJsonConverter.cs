@@ -9,7 +9,8 @@ namespace Dynamo.Core;
 /// A typed bucket adds <c>type</c>, and a name that is not UTF-8 adds its exact bytes as <c>nameBase64</c>. The key of
 /// a CRDT is written as the application named it. A key in a dictionary is written as <c>carts/alice</c>.
 /// </remarks>
-internal sealed class KeyJsonConverter : JsonConverter<Key>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class KeyJsonConverter : JsonConverter<Key>
 {
     public override void Write(Utf8JsonWriter writer, Key value, JsonSerializerOptions options)
     {
@@ -17,7 +18,7 @@ internal sealed class KeyJsonConverter : JsonConverter<Key>
         var fields = new Fields(
             TypedBucket.IsTyped(key.Bucket) ? TypedBucket.TypeOf(key.Bucket) : null, TypedBucket.BucketOf(key.Bucket),
             key.NameText, System.Text.Unicode.Utf8.IsValid(key.Name) ? null : key.Name.ToArray());
-        JsonSerializer.Serialize(writer, fields, options);
+        JsonSerializer.Serialize(writer, fields, JsonViewConverter.WithReflection(options));
     }
 
     public override void WriteAsPropertyName(Utf8JsonWriter writer, Key value, JsonSerializerOptions options) =>
@@ -25,7 +26,7 @@ internal sealed class KeyJsonConverter : JsonConverter<Key>
 
     public override Key Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
-        var fields = JsonSerializer.Deserialize<Fields>(ref reader, options)!;
+        var fields = JsonSerializer.Deserialize<Fields>(ref reader, JsonViewConverter.WithReflection(options))!;
         var name = fields.NameBase64 ?? Encoding.UTF8.GetBytes(fields.Name ?? "");
         return Key.Create(fields.Type ?? TypedBucket.Default, fields.Bucket ?? "", name, out var key) is { } error
             ? throw new JsonException(error.Message)

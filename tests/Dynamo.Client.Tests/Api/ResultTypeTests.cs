@@ -17,7 +17,7 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
     // The types that perform requests, as opposed to those that describe results.
     private static readonly Type[] Apis =
     [
-        typeof(DynamoClient), typeof(DataTypeStore), typeof(SeenMap),
+        typeof(DynamoClient), typeof(DataTypeStore), typeof(SeenMap), typeof(WatchExtensions),
         .. typeof(StoredSet).Assembly.GetExportedTypes()
             .Where(static type => type.Name.StartsWith("Stored", StringComparison.Ordinal)),
     ];
@@ -25,9 +25,7 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
     [Fact]
     public void Every_result_type_serializes_and_prints_for_every_outcome()
     {
-        var types = Apis.SelectMany(static api => api.GetMethods()).Select(static method => method.ReturnType)
-            .Where(static type => type.IsGenericType).SelectMany(DynamoTypesIn)
-            .Concat([typeof(DynamoReply), typeof(DynamoException), .. Outcomes()]).Distinct().ToList();
+        var types = ResultTypes();
         Assert.Superset(
             new HashSet<Type> { typeof(Key), typeof(WriteAnswer), typeof(ReadItem<string>) }, types.ToHashSet());
         var faults = new List<string>();
@@ -52,6 +50,18 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
         }
 
         Assert.True(faults.Count == 0, string.Join('\n', faults));
+    }
+
+    [Fact]
+    public void Every_result_type_serializes_in_the_same_way_through_a_source_generated_context()
+    {
+        var context = new ResultTypeContext(new JsonSerializerOptions(JsonSerializerDefaults.Web));
+        Assert.DoesNotContain(ResultTypes(), type => context.GetTypeInfo(type) is null);
+        foreach (var type in ResultTypes())
+            Assert.All(SamplesOf(type), sample => Assert.Equal(
+                JsonSerializer.Serialize(sample, type, JsonSerializerOptions.Web),
+                JsonSerializer.Serialize(sample, type, context)));
+        Assert.Equal(Alice, JsonSerializer.Deserialize(Json(Alice), context.Key));
     }
 
     [Fact]
@@ -110,6 +120,13 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
     }
 
     private static string Json<T>(T value) => JsonSerializer.Serialize(value, JsonSerializerOptions.Web);
+
+    private static List<Type> ResultTypes() =>
+    [
+        .. Apis.SelectMany(static api => api.GetMethods()).Select(static method => method.ReturnType)
+            .Where(static type => type.IsGenericType).SelectMany(DynamoTypesIn)
+            .Concat([typeof(DynamoReply), typeof(DynamoException), .. Outcomes()]).Distinct(),
+    ];
 
     private static IEnumerable<Type> Outcomes() =>
         typeof(Outcome).Assembly.GetExportedTypes().Where(static type => type.IsSubclassOf(typeof(Outcome)));

@@ -45,7 +45,7 @@ public sealed class ApplicationTests : IAsyncLifetime
         Assert.Equal("3", await browser.GetStringAsync(At(first, "/count")));
         Assert.Equal("4", await browser.GetStringAsync(At(second, "/count")));
         Assert.Equal("made", await browser.GetStringAsync(At(second, "/cached/again")));
-        Assert.Equal("Healthy", await browser.GetStringAsync(At(second, "/health")));
+        Assert.Equal("Degraded", await browser.GetStringAsync(At(second, "/health")));
 
         // One node of three still serves reads and writes, so a load balancer must keep the application in rotation.
         await _nodes.Kill(2);

@@ -58,6 +58,19 @@ public class PropertyRequestsTests
         Assert.DoesNotContain(sent, static message => message is PropertySync);
     }
 
+    [Fact]
+    public void An_older_node_that_is_trying_to_join_is_not_sent_the_exchange()
+    {
+        var joiner = new NodeId("n04");
+        _cluster.FormatLevels[joiner] = 6;
+        _cluster.Add(joiner);
+        var join = new MembershipChange.Join(new RingMember(joiner), new ChangeOrigin(First, "test", default));
+        Assert.Equal("", _cluster.Change(First, force: false, join));
+        _cluster.Run(TimeSpan.FromSeconds(5));
+        _cluster.Wire = (_, to, message) => to != joiner || message.Describe().Level <= 6;
+        Assert.IsType<Stored>(_cluster.SetProperties(First, "b", Watched));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -1,0 +1,41 @@
+using System.Text.Json.Serialization;
+using Dynamo.Core;
+
+namespace Dynamo.Client.Tests.Api;
+
+/// <summary>Every result type, as an application would list it. A type with an internal converter fails the build.</summary>
+[JsonSerializable(typeof(Key))]
+[JsonSerializable(typeof(FoundKey))]
+[JsonSerializable(typeof(DataField))]
+[JsonSerializable(typeof(Value))]
+[JsonSerializable(typeof(KeyResult))]
+[JsonSerializable(typeof(KeyResult<string>))]
+[JsonSerializable(typeof(ReadItem<string>))]
+[JsonSerializable(typeof(ReadAnswer))]
+[JsonSerializable(typeof(WriteAnswer))]
+[JsonSerializable(typeof(DynamoReply))]
+[JsonSerializable(typeof(DynamoException))]
+[JsonSerializable(typeof(DynamoEntry<string>))]
+[JsonSerializable(typeof(DynamoPage<string>))]
+[JsonSerializable(typeof(DynamoPage<DynamoEntry<string>>))]
+[JsonSerializable(typeof(ConditionalResult))]
+[JsonSerializable(typeof(ReindexProgress))]
+[JsonSerializable(typeof(WatchEvent))]
+[JsonSerializable(typeof(WatchedValue<string>))]
+[JsonSerializable(typeof(SeenMap))]
+[JsonSerializable(typeof(SeenSet))]
+[JsonSerializable(typeof(Found))]
+[JsonSerializable(typeof(NotFound))]
+[JsonSerializable(typeof(OwnerRead))]
+[JsonSerializable(typeof(Stored))]
+[JsonSerializable(typeof(ConditionFailed))]
+[JsonSerializable(typeof(Listing))]
+[JsonSerializable(typeof(Matches))]
+[JsonSerializable(typeof(Unavailable))]
+[JsonSerializable(typeof(TimedOut))]
+[JsonSerializable(typeof(TooLarge))]
+[JsonSerializable(typeof(BadContext))]
+[JsonSerializable(typeof(BadRequest))]
+[JsonSerializable(typeof(Overloaded))]
+[JsonSerializable(typeof(NotReady))]
+internal sealed partial class ResultTypeContext : JsonSerializerContext;
