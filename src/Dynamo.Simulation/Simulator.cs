@@ -59,6 +59,9 @@ internal sealed partial class Simulator
     /// <summary>The observer of the consensus protocol's rules; null in runs without consistent keys.</summary>
     public ConsensusInvariants? Invariants { get; set; }
 
+    /// <summary>The source of a delay in microseconds that a message has in addition to the network's.</summary>
+    public Func<Message, long> ExtraDelay { get; set; } = static _ => 0;
+
     public ContextCodec Contexts { get; }
 
     /// <summary>Virtual microseconds since the start.</summary>
@@ -438,6 +441,7 @@ internal sealed partial class Simulator
         if (copies == 0) return;
         // Encode once when sending; each copy is decoded separately on arrival.
         var bytes = _wire.Encode(message);
+        first += ExtraDelay(message);
         _events.Add(Now + first, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
         if (copies > 1) _events.Add(Now + second, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
     }

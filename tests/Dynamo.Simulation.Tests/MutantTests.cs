@@ -16,6 +16,7 @@ public class MutantTests
         ["conceal-log-gaps"] = 20,
         ["confuse-ballots"] = 22,
         ["copy-from-one-source"] = 648,
+        ["copy-over-votes"] = 21,
         ["count-repairs"] = 446,
         ["deny-unknown-outcome"] = 9,
         ["drop-later-reports"] = 34,
@@ -38,6 +39,7 @@ public class MutantTests
         ["lose-commit"] = 15,
         ["miss-rollback"] = 12,
         ["move-without-ballots"] = 113,
+        ["promise-before-sync"] = 61,
         ["read-in-old-epoch"] = 136,
         ["read-unchosen-value"] = 488,
         ["reap-over-objections"] = 91,
@@ -47,6 +49,7 @@ public class MutantTests
         ["show-unsynced"] = 40,
         ["skip-log-backlog"] = 15,
         ["switch-in-word-only"] = 2,
+        ["trust-copied-row"] = 5,
         ["trust-new-voter"] = 75,
         ["write-under-one-ring"] = 2,
     };

@@ -271,6 +271,13 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             }
 
             Assert.True(listed.SequenceEqual(engine.ScanKeys(partition, bucket, after, limit)), $"{where}: keys");
+            if (after is not null)
+            {
+                var all = engine.ScanAll(partition, after, limit)
+                    .Select(x => (x.Key, x.Stored ?? engine.Read(partition, x.Key).Stored!));
+                Assert.True(scan.SequenceEqual(all), $"{where}: all rows");
+            }
+
             var before = after ?? Keys[^1];
             var preceding = expected.Records
                 .Where(x => x.Key.Item1 == partition && x.Key.Item2.Bucket == before.Bucket)

@@ -243,7 +243,8 @@ public sealed class ReplicaTrees(
 
         if (page.Count > 0)
         {
-            _cursor = page[^1].Key;
+            // Only a verifying build has a use for consistent rows: it finds damage in their values.
+            _cursor = _isVerifying ? page[^1].Key : _view!.SkipConsistentType(page[^1].Key);
             if (_isVerifying) _nextScan = now + TimeSpan.FromSeconds(Math.Max(ScanPause.TotalSeconds, bytes / BytesPerSecond));
             return;
         }
@@ -294,6 +295,7 @@ public sealed class ReplicaTrees(
         }
 
         var last = page.Count == 0;
+        if (!last) listing.Cursor = _view!.SkipConsistentType(listing.Cursor!);
         if (!last && listing.Entries.Count < Math.Clamp(request.Limit, 1, MaxPage)) return;
         _listings.Dequeue();
         effects.Send(listing.From, new LeafGetReply(request.Id, TreeStatus.Ready, [.. listing.Entries], last));

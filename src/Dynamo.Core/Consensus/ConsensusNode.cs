@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
 internal sealed class ConsensusNode
 {
-    private const int MaxRowRequests = 32, MaxReconfigurations = 32, MaxBackgroundRounds = 256;
+    private const int MaxReconfigurations = 32, MaxBackgroundRounds = 256;
 
     private readonly Dictionary<WriteId, Action?> _pendingWrites = [];
     private readonly Prng _random;
@@ -21,7 +21,7 @@ internal sealed class ConsensusNode
         _lastWriteId = _random.Next() >> 8;
         Ages = new VersionAges(() => MonotonicTime());
         Scheduler = new ConsensusScheduler(_random.Next());
-        RowRequests = new ConcurrencyLimit(this, MaxRowRequests);
+        RowThrottle = new RowThrottle(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
     }
 
@@ -60,8 +60,7 @@ internal sealed class ConsensusNode
 
     public ChosenBallots ChosenBallots { get; } = new();
 
-    /// <summary>The limit on requests for pages of rows, which bounds their memory.</summary>
-    public ConcurrencyLimit RowRequests { get; }
+    public RowThrottle RowThrottle { get; }
 
     /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
     public ConcurrencyLimit Reconfigurations { get; }

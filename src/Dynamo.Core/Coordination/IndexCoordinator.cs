@@ -76,13 +76,11 @@ internal sealed class IndexCoordinator
         _nextSurvey = Instant.Never;
         _isPlanned = false;
         _pending.Clear();
-        _plan.WithPendingHints.Clear();
-        _plan.Refilling.Clear();
-        _plan.IsSurveyed = true;
+        _plan.BeginSurvey();
         foreach (var node in _view.Everybody)
         {
             if (!_plan.IsAvailable(node)) _plan.IsSurveyed = false;
-            else Ask(node, HintSurvey.CreateRequest(NextId()), now, effects);
+            else Ask(node, _plan.CreateSurvey(NextId()), now, effects);
         }
     }
 
@@ -95,7 +93,7 @@ internal sealed class IndexCoordinator
         {
             case ListPageReply { Failed: false } reply:
                 if (reply.IsUnfilled) _plan.Refilling.Add(from);
-                _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.WithPendingHints);
+                _plan.OnSurveyReply(from, reply);
                 break;
             case IndexPageReply { KeysLeft: > 0 } reply:
                 Outcome = new NotReady(

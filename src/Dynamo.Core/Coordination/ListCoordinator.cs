@@ -72,13 +72,11 @@ public sealed partial class ListCoordinator
     public void Start(Instant now, Effects effects)
     {
         _nextSurvey = Instant.Never;
-        _plan.WithPendingHints.Clear();
-        _plan.Refilling.Clear();
-        _plan.IsSurveyed = true;
+        _plan.BeginSurvey();
         foreach (var node in _view.Everybody)
         {
             if (!_plan.IsAvailable(node)) _plan.IsSurveyed = false;
-            else Ask(node, null, HintSurvey.CreateRequest(_id), now, effects);
+            else Ask(node, null, _plan.CreateSurvey(_id), now, effects);
         }
     }
 
@@ -89,8 +87,8 @@ public sealed partial class ListCoordinator
         if (reply.Failed)
         {
             if (TryReplace(from)) Advance(now, effects);
-            else Outcome = new NotReady($"The store of {from} could not be read and too few other owners are "
-                + "available, so the listing would be incomplete.");
+            else Outcome = new NotReady($"The store of {from} could not be read, or no longer has the keys, and too few "
+                + "other owners are available, so the listing would be incomplete.");
             return;
         }
 
@@ -103,9 +101,9 @@ public sealed partial class ListCoordinator
         }
 
         if (query.Group is { } group) group.Add(from, reply, _view.Ring.PartitionOf);
-        else if (!_isPlanned) _plan.IsSurveyed &= HintSurvey.TryRead(reply, _plan.WithPendingHints);
-        // An explicit timeout covers the whole listing. The default one restarts whenever there is progress.
-        if (_request.Timeout is null) _deadline = now + DefaultTimeout;
+        else if (!_isPlanned) _plan.OnSurveyReply(from, reply);
+        // An explicit timeout covers the whole listing. The default one restarts with each page of keys.
+        if (_request.Timeout is null && query.Group is not null) _deadline = now + DefaultTimeout;
         Advance(now, effects);
     }
 

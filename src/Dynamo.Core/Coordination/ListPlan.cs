@@ -7,17 +7,23 @@ namespace Dynamo.Core;
 /// R owners are queried and their keys merged, because an acknowledged write may still be in flight to some owner. At
 /// least one of them must be complete: no node holds hints for it, and it is not refilling an empty store. If any node
 /// misses the hint survey, its hints are unknown, and fewer than R owners are not enough. If all owners started empty,
-/// as in a new cluster, they are complete together and are all queried.
+/// as in a new cluster, they are complete together and are all queried. The keys of a consistent type are on
+/// its voters, which do not follow the ring in step, so <see cref="ListVoters"/> chooses among those instead.
 /// </remarks>
 internal sealed class ListPlan
 {
     private readonly ClusterView _view;
     private readonly ImmutableArray<(int N, int R)> _quorums;
+    private readonly string? _bucket;
+    private readonly ConsistentType? _consistentType;
+    private ListVoters? _voters;
 
     /// <summary>Creates a plan for a bucket's keys, or for the buckets of a type (null for the default type).</summary>
     public ListPlan(ClusterView view, string? bucket)
     {
         _view = view;
+        _bucket = bucket;
+        _consistentType = bucket is null ? null : view.ConsistentTypeOf(bucket);
         var listed = bucket is not null && !TypedBucket.IsType(bucket)
             ? [view.PropertiesOf(bucket)]
             : view.Properties.Keys.Where(name => TypedBucket.IsOf(name, bucket)).Select(view.PropertiesOf)
@@ -38,6 +44,30 @@ internal sealed class ListPlan
     public bool IsSurveyed { get; set; }
 
     public bool IsAvailable(NodeId node) => _view.IsReachable(node) && !Unresponsive.Contains(node);
+
+    /// <summary>Forgets the results of the previous survey.</summary>
+    public void BeginSurvey()
+    {
+        WithPendingHints.Clear();
+        Refilling.Clear();
+        IsSurveyed = true;
+        if (_consistentType is null) return;
+
+        // A node that had given up a group's rows may be needed for other groups.
+        Unresponsive.Clear();
+        _voters = new ListVoters();
+    }
+
+    public ListPage CreateSurvey(RequestId id) =>
+        HintSurvey.CreateRequest(id) with { Bucket = _consistentType is null ? null : _bucket };
+
+    public void OnSurveyReply(NodeId from, ListPageReply reply)
+    {
+        IsSurveyed &= HintSurvey.TryRead(reply, WithPendingHints);
+
+        // An older node does not report its groups, which leaves only the ring to go by.
+        if (_voters?.TryAdd(from, reply) == false && _view.SpokenLevel < ListVoters.Level) _voters = null;
+    }
 
     /// <summary>Returns the owners to query, indexed by partition, or null if the result would be incomplete.</summary>
     public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(out Outcome? rejection)
@@ -81,6 +111,8 @@ internal sealed class ListPlan
 
     private ImmutableArray<NodeId>? OwnersOf(PartitionId partition, out Outcome? rejection)
     {
+        if (_voters is not null) return VotersOf(partition, _voters, out rejection);
+
         rejection = null;
         var chosen = new List<NodeId>();
         var list = _view.Ring.PreferenceList(partition, _quorums[^1].N);
@@ -115,6 +147,20 @@ internal sealed class ListPlan
         }
 
         return [.. chosen.Order()];
+    }
+
+    private ImmutableArray<NodeId>? VotersOf(PartitionId partition, ListVoters voters, out Outcome? rejection)
+    {
+        rejection = null;
+        var owners = _view.Ring.PreferenceList(partition, _consistentType!.NVal);
+        if (voters.Choose(partition, owners, IsAvailable) is { } chosen) return chosen;
+
+        var (majority, reachable) = ((owners.Length / 2) + 1, owners.Count(_view.IsReachable));
+        rejection = reachable < majority
+            ? new Unavailable(QuorumKind.R, majority, reachable)
+            : new NotReady($"Too few voters of {_consistentType.Name} have all the keys of {partition}, so the listing "
+                + "would be incomplete. Retry once they have copied them; `dynamo status` shows whether they can.");
+        return null;
     }
 
     private bool MayBeIncomplete(NodeId owner) => WithPendingHints.Contains(owner) || Refilling.Contains(owner);

@@ -48,6 +48,8 @@ internal static class MessageTable
         ConfigurationVoteReply => new(Tag.ConfigurationVoteReply, 6, To.Consensus),
         RowsGet => new(Tag.RowsGet, 6, To.Consensus),
         RowsReply => new(Tag.RowsReply, 6, To.Consensus),
+        PageGet => new(Tag.PageGet, PageGet.Level, To.Consensus),
+        PageMatch => new(Tag.PageMatch, PageGet.Level, To.Consensus),
         VoterProbe => new(Tag.VoterProbe, 6, To.Consensus),
         VoterProbeReply => new(Tag.VoterProbeReply, 6, To.Consensus),
         EpochRaise => new(Tag.EpochRaise, EpochRaise.Level, To.Consensus),

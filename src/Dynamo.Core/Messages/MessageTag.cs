@@ -81,6 +81,8 @@ internal enum MessageTag : byte
     EpochRaise = 165,
     MarkReport = 180,
     MarkReply = 181,
+    PageGet = 185,
+    PageMatch = 186,
     VersionAgeGet = 195,
     VersionAgeReply = 196,
     PropertySync = 200,

@@ -20,6 +20,7 @@ public static partial class WireCodec
     private static bool IsConsensus(MessageTag tag) =>
         tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
+            or MessageTag.PageGet or MessageTag.PageMatch
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
@@ -137,6 +138,17 @@ public static partial class WireCodec
                 to.Fixed64(m.VoterId);
                 to.Number(m.Highest);
                 break;
+            case PageGet m:
+                Id(to, m.Id);
+                Group(to, m.Group);
+                m.Configuration.Write(to);
+                OptionalKey(to, m.After);
+                OptionalDigest(to, m.Digest);
+                break;
+            case PageMatch m:
+                Id(to, m.Id);
+                m.Report.Write(to);
+                break;
             case VoterProbe m:
                 Id(to, m.Id);
                 to.Fixed64(m.Session);
@@ -200,6 +212,10 @@ public static partial class WireCodec
             new RowsReply(Id(ref from), GroupReport.Read(ref from), Page(ref from, Row), from.Bool()),
         MessageTag.MarkReport => new MarkReport(Id(ref from), from.Fixed64(), from.Number(), from.Bool()),
         MessageTag.MarkReply => new MarkReply(Id(ref from), from.Fixed64(), from.Number()),
+        MessageTag.PageGet => new PageGet(
+            Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from),
+            from.Bool() ? new UInt128(from.Fixed64(), from.Fixed64()) : null),
+        MessageTag.PageMatch => new PageMatch(Id(ref from), GroupReport.Read(ref from)),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
         MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxTypeBytes), from.Count(Ballot.MaxEpoch)),
@@ -244,6 +260,14 @@ public static partial class WireCodec
 
     private static ImmutableArray<Tombstone> Tombstones(ref WireReader from) =>
         Page(ref from, static (ref WireReader from) => new Tombstone(Key(ref from), ReadBallot(ref from)));
+
+    private static void OptionalDigest(WireWriter to, UInt128? digest)
+    {
+        to.Bool(digest is not null);
+        if (digest is not { } value) return;
+        to.Fixed64((ulong)(value >> 64));
+        to.Fixed64((ulong)value);
+    }
 
     private static void Row(WireWriter to, RowEntry row)
     {

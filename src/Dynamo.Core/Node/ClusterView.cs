@@ -130,6 +130,10 @@ public sealed class ClusterView
     internal ConsistentType? ConsistentTypeOf(string bucket) => TypedBucket.IsTyped(bucket) && !ConsistentTypes.IsEmpty
         ? ConsistentTypes.GetValueOrDefault(TypedBucket.TypeOf(bucket)) : null;
 
+    /// <summary>Returns where a scan for ordinary rows resumes after a key: past its type, if that is consistent.</summary>
+    internal Key SkipConsistentType(Key key) =>
+        ConsistentTypeOf(key.Bucket) is { } type ? Key.Bound(TypedBucket.ActivationOf(type.Name), [0]) : key;
+
     /// <summary>Returns whether requests may be sent to the member at <paramref name="index"/>.</summary>
     public bool IsReachable(int index) => _reachable[index];
 

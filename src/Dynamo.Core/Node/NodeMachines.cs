@@ -56,7 +56,7 @@ internal sealed class NodeMachines(
         MonotonicTime = MonotonicTime,
     };
 
-    public PageReader CreatePageReader() => new(self, store, settings);
+    public PageReader CreatePageReader() => new(self, store, settings) { LatestView = View };
 
     /// <summary>Creates the watch service. It takes its own seed, so that it does not affect the other seeds.</summary>
     public WatchService CreateWatchService(ulong seed) => new(store, settings, seed);

@@ -84,5 +84,7 @@ internal sealed class CandidateScan(ReplicaContext node, ReplicaRows rows)
             rows.Reaping.TrackScanned(key, stored.Record, now);
             rows.Expiry.Track(key, stored.Record);
         }
+
+        if (_cursor is not null) _cursor = node.View!.SkipConsistentType(_cursor);
     }
 }

@@ -171,23 +171,28 @@ public static class KeyLister
 /// <summary>The state machine that serves listing and index pages one at a time, on at most one thread.</summary>
 internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings settings) : INodeMachine
 {
+    /// <summary>The source of the node's latest view, which tells the consistent types.</summary>
+    public Func<ClusterView?> LatestView { get; init; } = static () => null;
+
     public Instant Deadline => Instant.Never;
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
+        var groups = new ListedGroups(store, LatestView());
         switch (message)
         {
             case IndexPage page:
-                effects.Send(from, IndexReader.Respond(store, page));
+                effects.Send(from, groups.Check(page, IndexReader.Respond(store, page)));
                 break;
             case OutlineGet get:
-                effects.Send(from, IndexReader.Respond(store, get));
+                effects.Send(from, groups.Check(get, IndexReader.Respond(store, get)));
                 break;
             case IndexDoubt check:
                 IndexReader.Repair(store, check, effects);
                 break;
             default:
-                effects.Send(from, KeyLister.Answer(store, (ListPage)message, settings.ListPageKeys));
+                var list = (ListPage)message;
+                effects.Send(from, groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys)));
                 break;
         }
 

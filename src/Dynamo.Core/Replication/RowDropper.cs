@@ -41,6 +41,7 @@ internal sealed class RowDropper(ReplicaContext node, ReplicaRows rows, PendingW
             if (!node.IsConsistent(key) && !node.OwnersOf(key).Contains(node.Self)) rows.Drop(key, changes, now);
         }
 
+        if (_cursor is not null) _cursor = view.SkipConsistentType(_cursor);
         if (changes.Count > 0) _pendingWriteIds.Add(writes.EnqueueWithoutResponse(changes, effects).Value);
         if (page.Count > 0) Deadline = now;
     }

@@ -68,6 +68,7 @@ internal sealed class ConsistentRun
         if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {_groups.Describe()}.";
         _faults.Start();
         _rollback.Start();
+        SlowCopies.Start(_simulator);
         var finished = _workload.Run(Environment.Operations);
         _faults.HealAll();
         if (!finished) return "Clients are still waiting for a response after an hour.";

@@ -65,6 +65,16 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
             if (isIntact && Rows.TryReadVerifiedRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
+    /// <summary>Returns keys in order with their records, or with null if the record is large or corrupt.</summary>
+    public IEnumerable<(Key Key, StoredRecord? Item)> SmallRecords(PartitionId partition, KeyRange range, CorruptKeys corruptKeys)
+    {
+        foreach (var (key, row, isIntact) in ScanRecords(partition, range, corruptKeys))
+        {
+            var isSmall = isIntact && row.NumberOrNull(7) is null;
+            yield return (key, isSmall && Rows.TryReadVerifiedRecord(row, 2, bodies: null, out var stored) ? stored : null);
+        }
+    }
+
     /// <summary>Returns keys in order and whether they are deleted, including those of damaged records.</summary>
     /// <remarks>Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null.</remarks>
     public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>

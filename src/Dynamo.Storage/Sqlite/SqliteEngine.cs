@@ -193,6 +193,23 @@ public sealed partial class SqliteEngine : IStorageEngine
         }
     }
 
+    // The records of the redo log are few, and are left to single reads.
+    IReadOnlyList<(Key Key, StoredRecord? Stored)> INodeStore.ScanAll(PartitionId partition, Key after, int limit)
+    {
+        var range = new KeyRange(null, after);
+        var pending = PendingRecords(partition, range);
+        List<(Key, StoredRecord?)> logged =
+            [.. _memtable.Keys(partition, range, (long)limit + pending.Count).Select(static row => (row.Key, (StoredRecord?)null))];
+        return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord?, (Key, StoredRecord?)>(
+            MergedPage.UnionByKey(logged, reader.SmallRecords(partition, range, corrupt)), pending, limit, Merge));
+
+        static bool Merge(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord?) result)
+        {
+            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored : stored);
+            return latest?.Change is not StoreChange.RemoveRecord;
+        }
+    }
+
     public IReadOnlyList<PartitionId> Partitions()
     {
         var added = new HashSet<PartitionId>();

@@ -18,9 +18,11 @@ internal sealed class ConsistentCluster
         MaxClockSkew = TimeSpan.FromSeconds(1),
     };
 
-    public ConsistentCluster(int nodes = 3, int nVal = 3, ulong seed = 1, int partitions = 8)
+    public ConsistentCluster(
+        int nodes = 3, int nVal = 3, ulong seed = 1, int partitions = 8, int level = FormatLevel.Newest,
+        Func<NodeSettings, NodeSettings>? configure = null)
     {
-        Cluster = new VirtualCluster(nodes, seed, partitions, Settings);
+        Cluster = new VirtualCluster(nodes, seed, partitions, (configure?.Invoke(Settings) ?? Settings) with { FormatLevel = level });
         var properties = new BucketProperties { Consistent = true, NVal = nVal };
         Assert.IsType<Stored>(Cluster.SetProperties(Cluster.Nodes[0], TypedBucket.OfType(Type), properties));
         Settle();

@@ -74,6 +74,22 @@ public sealed class CorruptKeyTests : IDisposable
     }
 
     [Fact]
+    public void A_source_resigns_instead_of_offering_a_page_without_a_corrupt_record()
+    {
+        var path = Path.Combine(_folder, SqliteEngine.FileName);
+        var bytes = File.ReadAllBytes(path);
+        var afterKey = bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Alice.NameText)) + Alice.Name.Length;
+        bytes[afterKey + 30] ^= 1;
+        File.WriteAllBytes(path, bytes);
+        using var store = Open();
+        Assert.Equal(StoreReadStatus.Corrupt, store.Read(_partition, Alice).Status);
+        var configuration = _cluster.ReportAt(_voter, _partition)!.Configuration;
+        var get = new PageGet(new RequestId(1), new GroupId(ConsistentCluster.Type, _partition), configuration, null, null);
+
+        Assert.Equal(GroupRole.Resigned, RoleAfterStart(store, get));
+    }
+
+    [Fact]
     public void A_row_that_is_missing_between_intact_ones_is_not_damage()
     {
         using var store = Open();

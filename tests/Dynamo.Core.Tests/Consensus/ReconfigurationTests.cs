@@ -42,7 +42,7 @@ public sealed class ReconfigurationTests
     {
         var c = new ConsistentCluster();
         var (wiped, partition) = (c.Owners[2], c.Cluster.Ring.PartitionOf(Alice));
-        c.Cluster.Wire = (_, to, message) => to != wiped || message is not RowsReply;
+        c.Cluster.Wire = (_, to, message) => to != wiped || message is not (RowsReply or PageMatch);
         c.Restart(wiped, wipe: true);
         c.RunUntil(() => c.ReportAt(wiped, partition)?.Role == GroupRole.Syncing);
         c.Put(c.Owners[0], "a");
@@ -93,7 +93,7 @@ public sealed class ReconfigurationTests
     {
         var c = WithStaleThirdOwner();
         var (damaged, partition) = (c.Owners[0], c.Cluster.Ring.PartitionOf(Alice));
-        c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PaxosAccept);
+        c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PageMatch or PaxosAccept);
         c.Restart(c.Owners[1], wipe: true);
         c.RunUntil(() => c.ReportAt(damaged, partition)!.Role == GroupRole.Syncing);
         c.Cluster.DeliverAsSent(damaged, damaged, new RowDamaged(partition, Key: null));
@@ -111,11 +111,11 @@ public sealed class ReconfigurationTests
         var c = WithStaleThirdOwner();
         var (failing, survivor, wiped) = (c.Owners[0], c.Owners[1], c.Owners[2]);
         var partition = c.Cluster.Ring.PartitionOf(Alice);
-        c.Cluster.Wire = (from, to, message) => message is not RowsReply || (from == survivor && to == wiped);
+        c.Cluster.Wire = (from, to, message) => message is not (RowsReply or PageMatch) || (from == survivor && to == wiped);
         c.Restart(wiped, wipe: true);
         c.RunUntil(() => c.RowAt(wiped).Exists);
         c.Run(1);
-        c.Cluster.Wire = (from, to, message) => message is not RowsReply || (from == failing && to == survivor);
+        c.Cluster.Wire = (from, to, message) => message is not (RowsReply or PageMatch) || (from == failing && to == survivor);
         c.RunUntil(() => c.ReportAt(survivor, partition)!.Role == GroupRole.Active);
         Assert.Equal(GroupRole.Syncing, c.ReportAt(wiped, partition)!.Role);
 
@@ -138,7 +138,7 @@ public sealed class ReconfigurationTests
         c.Put(at, "old");
         c.Run(1);
         if (!learnsOfEpoch) c.Cluster.Kill(lagging);
-        c.Cluster.Wire = (_, to, message) => to != lagging || message is not RowsReply;
+        c.Cluster.Wire = (_, to, message) => to != lagging || message is not (RowsReply or PageMatch);
         Damage(owners[3]);
         c.RunUntil(() => owners.Take(4).All(node => Has(node, GroupRole.Active, epoch: 2)));
         Assert.True(learnsOfEpoch ? Has(lagging, GroupRole.Syncing, 2) : Has(lagging, GroupRole.Active, 1));
@@ -146,7 +146,7 @@ public sealed class ReconfigurationTests
         if (learnsOfEpoch) c.Cluster.Kill(lagging);
 
         // Two of the four active voters lose rows: one before the next epoch is chosen, and one after.
-        c.Cluster.Wire = static (_, _, message) => message is not RowsReply;
+        c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PageMatch);
         Damage(owners[3]);
         c.RunUntil(() => Has(owners[2], GroupRole.Syncing, epoch: 3));
         Damage(owners[2]);
@@ -244,7 +244,7 @@ public sealed class ReconfigurationTests
         c.Restart(c.Owners[0], wipe: true);
         c.Restart(c.Owners[1], wipe: true);
         c.Run(30);
-        c.Cluster.Wire = static (_, _, message) => message is not RowsReply;
+        c.Cluster.Wire = static (_, _, message) => message is not (RowsReply or PageMatch);
         Assert.IsType<NotReady>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
         var forced = c.ReportAt(at, partition)!.Configuration;
         Assert.True(forced.IsForced);

@@ -11,7 +11,7 @@ public class SafetyTests
         var c = Settled();
         var (wiped, other) = (c.Owners[0], c.Owners[1]);
         c.Put(other, "a");
-        c.Cluster.Wire = (_, to, message) => to != wiped || message is not RowsReply;
+        c.Cluster.Wire = (_, to, message) => to != wiped || message is not (RowsReply or PageMatch);
         c.Restart(wiped, wipe: true);
         Assert.True(IsRefilling(c, wiped));
         c.RunUntil(() => c.Cluster.Machine(wiped).View?.Rings is { IsUnfilled: false });
@@ -41,7 +41,7 @@ public class SafetyTests
         foreach (var node in c.Cluster.Nodes)
         {
             var slowUntil = c.Cluster.Now + TimeSpan.FromSeconds(15);
-            c.Cluster.Wire = (_, to, message) => to != node || message is not RowsReply || c.Cluster.Now > slowUntil;
+            c.Cluster.Wire = (_, to, message) => to != node || message is not (RowsReply or PageMatch) || c.Cluster.Now > slowUntil;
             c.Restart(node, wipe: true);
             AwaitSafety(c, node);
         }

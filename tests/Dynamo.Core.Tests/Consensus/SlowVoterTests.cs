@@ -16,14 +16,14 @@ public sealed class SlowVoterTests
         c.Put(late, "a");
 
         // The new voter can read only one of the two sources that it needs, and that one is still syncing.
-        c.Cluster.Wire = (from, _, message) => from != lost || message is not RowsReply;
+        c.Cluster.Wire = (from, _, message) => from != lost || message is not (RowsReply or PageMatch);
         c.Restart(wiped, wipe: true);
         c.RunUntil(() => !c.RowAt(wiped).Accepted.IsNone);
         c.Run(1);
         Assert.Equal(GroupRole.Syncing, c.ReportAt(late, partition)!.Role);
         Assert.Equal(GroupRole.Syncing, c.ReportAt(wiped, partition)!.Role);
 
-        c.Cluster.Wire = (from, to, message) => from != lost || to != wiped || message is not RowsReply;
+        c.Cluster.Wire = (from, to, message) => from != lost || to != wiped || message is not (RowsReply or PageMatch);
         c.RunUntil(() => c.ReportAt(late, partition)!.Role == GroupRole.Active);
         c.Cluster.Kill(lost);
 

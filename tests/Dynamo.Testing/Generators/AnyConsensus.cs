@@ -30,6 +30,10 @@ internal static class AnyConsensus
         r => new RowsReply(Any.Id(r), Report(r), Any.Many(r, 3, Row), r.Chance(0.5)),
         r => new MarkReport(Any.Id(r), r.Next(), r.Next(), r.Chance(0.5)),
         r => new MarkReply(Any.Id(r), r.Next(), r.Next()),
+        r => new PageGet(
+            Any.Id(r), Group(r), Configuration(r), r.Chance(0.5) ? Any.Key(r) : null,
+            r.Chance(0.5) ? new UInt128(r.Next(), r.Next()) : null),
+        r => new PageMatch(Any.Id(r), Report(r)),
         r => new VoterProbe(Any.Id(r), r.Next()),
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
         r => new EpochRaise(Group(r).Type, Epoch(r)),

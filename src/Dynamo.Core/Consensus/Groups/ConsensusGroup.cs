@@ -59,8 +59,20 @@ internal sealed class ConsensusGroup
 
     public bool IsActive => HasResumed && Role == GroupRole.Active;
 
-    /// <summary>Whether the node proposes and votes on keys.</summary>
+    /// <summary>Whether the node has all the rows, and so also reaps and compares them.</summary>
     public bool IsServing => IsActive && Configuration.Epoch > 0;
+
+    /// <summary>Whether the node proposes and votes on keys, which it starts to do while it is still syncing.</summary>
+    /// <remarks>
+    /// An older release would copy rows over such votes, so the stored level must rule out a downgrade. A voter of a
+    /// forced configuration waits too, because it clears and syncs again within the epoch if it finds damage.
+    /// </remarks>
+    public bool IsVoting => IsServing
+        || (HasResumed && Role == GroupRole.Syncing && !Configuration.IsForced && _node.View.FormatLevel >= PageGet.Level);
+
+    /// <summary>Whether the node's own rows count as one of the sources that it needs.</summary>
+    /// <remarks>Only members are sources, but a forced configuration may reach a node that has joined since.</remarks>
+    public bool IsOwnSource => State.Report.IsSource && Configuration.Sources.Contains(_node.Self);
 
     /// <summary>Whether the node serves in an up-to-date configuration, or rightly has no role.</summary>
     public bool IsSettled =>
@@ -86,6 +98,16 @@ internal sealed class ConsensusGroup
 
     public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;
 
+    public bool VotesIn(int epoch) => IsVoting && Configuration.Epoch == epoch;
+
+    /// <summary>Returns whether a voter's row reflects every value that was chosen in an earlier epoch.</summary>
+    /// <remarks>
+    /// A syncing voter's row gets a promise of this epoch in two ways: with the result of a <see cref="KeyFetch"/>, or
+    /// with a value that was proposed in this epoch, and so on top of the rows of a majority that had synced the key.
+    /// From then on only votes change the row, as on an active voter.
+    /// </remarks>
+    public bool HasSynced(ConsistentRow row) => Role == GroupRole.Active || row.Promised.Epoch == Configuration.Epoch;
+
     /// <summary>Returns whether a node is a voter, or is named in a configuration that may still be chosen.</summary>
     public bool Needs(NodeId node) => Role != GroupRole.None
         && (Configuration.IndexOf(node) >= 0 || State.Next.Value?.IndexOf(node) >= 0 || Reconfigurer.Proposes(node));
@@ -104,6 +126,10 @@ internal sealed class ConsensusGroup
             case RowsGet get:
                 Learn(get.Configuration);
                 if (Rows.Respond(get) is { } reply) SendWhenDurable(from, reply);
+                break;
+            case PageGet get:
+                Learn(get.Configuration);
+                if (Rows.Respond(get) is { } page) SendWhenDurable(from, page);
                 break;
             case TombstoneCheck check:
                 Acceptor.OnTombstoneCheck(from, check);

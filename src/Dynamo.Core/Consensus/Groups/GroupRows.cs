@@ -42,17 +42,108 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 
     /// <summary>Returns the next keys, including those of corrupt rows, or null if the store fails.</summary>
     /// <remarks>A page with fewer than <see cref="PageSize"/> keys is the last.</remarks>
-    public List<Key>? ScanKeys(Key? after)
+    public List<Key>? ScanKeys(Key? after) => ScanStore(after)?.ConvertAll(static row => row.Key);
+
+    /// <summary>Returns the next page of rows, or null if the store fails. The role may then have changed.</summary>
+    /// <remarks>A corrupt row is reported as damage, and appears as <see cref="ConsistentRow.None"/>.</remarks>
+    public RowPage? Scan(Key? after, bool withValues = false)
     {
-        var (prefix, keys) = (TypedBucket.OfType(group.Id.Type), new List<Key>());
+        if (ScanStore(after) is not { } scanned) return null;
+
+        var (rows, bytes) = (new List<(Key Key, ConsistentRow Row)>(scanned.Count), 0L);
+        foreach (var (key, stored) in scanned)
+        {
+            if (bytes >= MaxReplyBytes) break;
+            if ((stored is null ? ReadOrNone(key, mayOmitValue: !withValues) : ConsistentRow.Of(stored)) is not { } row)
+                return null;
+            rows.Add((key, row));
+            bytes += key.Name.Length + (withValues ? row.Record.EstimatedSize : 0);
+        }
+
+        return new RowPage(rows, IsLast: scanned.Count < PageSize && rows.Count == scanned.Count);
+    }
+
+    /// <summary>Returns the local rows for another node's page after a key, or null if the store fails.</summary>
+    public ConsistentRow[]? ReadPage(Key? after, ImmutableArray<RowEntry> entries)
+    {
+        if (entries.IsEmpty) return [];
+        if (Scan(after) is not { } page) return null;
+
+        var own = page.Rows.ToDictionary(static entry => entry.Key, static entry => entry.Row);
+        var covered = entries.TakeWhile(entry => page.Covers(entry.Key))
+            .Select(entry => own.GetValueOrDefault(entry.Key, ConsistentRow.None)).ToList();
+        return ReadEach(entries[covered.Count..]) is { } rest ? [.. covered, .. rest] : null;
+    }
+
+    /// <summary>Returns the local rows for another node's rows, or null if one cannot be read.</summary>
+    public ConsistentRow[]? ReadEach(ImmutableArray<RowEntry> entries)
+    {
+        var rows = new ConsistentRow[entries.Length];
+        for (var i = 0; i < rows.Length; i++)
+        {
+            if (Read(entries[i].Key, out _, mayOmitValue: true) is not { } row) return null;
+            rows[i] = row;
+        }
+
+        return rows;
+    }
+
+    /// <summary>Returns the response to another voter's request, or null if the store fails.</summary>
+    public Message? Respond(RowsGet get)
+    {
+        if (!Offers(get.Configuration)) return Refusal(get.Id);
+        if (get.Keys.IsEmpty) return Scan(get.After) is { } page ? Reply(get.Id, page, withRecords: false) : null;
+
+        var (rows, bytes) = (new List<(Key, ConsistentRow)>(), 0L);
+        foreach (var key in get.Keys.TakeWhile(_ => bytes < MaxReplyBytes))
+        {
+            if (ReadOrNone(key, mayOmitValue: false) is not { } row) return null;
+            rows.Add((key, row));
+            bytes += key.Name.Length + row.Record.EstimatedSize;
+        }
+
+        return Reply(get.Id, new RowPage(rows, IsLast: rows.Count == get.Keys.Length), withRecords: true);
+    }
+
+    /// <inheritdoc cref="Respond(RowsGet)"/>
+    public Message? Respond(PageGet get)
+    {
+        if (!Offers(get.Configuration)) return Refusal(get.Id);
+        if (Scan(get.After, withValues: get.Digest is null) is not { } page) return null;
+        return get.Digest is { } digest && digest == page.Digest()
+            ? new PageMatch(get.Id, group.State.Report)
+            : Reply(get.Id, page, withRecords: get.Digest is null);
+    }
+
+    private bool Offers(GroupConfiguration configuration) =>
+        group.State.Report.OffersRows && configuration.Equals(group.Configuration);
+
+    private RowsReply Refusal(RequestId id) => new(id, group.State.Report, [], IsLast: false);
+
+    // The report is taken after the rows were read, so that it shows any damage that those reads have found.
+    private RowsReply Reply(RequestId id, RowPage page, bool withRecords)
+    {
+        var entries = ImmutableArray.CreateBuilder<RowEntry>(page.Rows.Count);
+        foreach (var (key, row) in page.Rows)
+        {
+            var hasValue = !row.Accepted.IsNone && !row.Record.IsDeleted;
+            entries.Add(new RowEntry(key, row.Accepted, hasValue, withRecords ? row.Record : Record.Empty));
+        }
+
+        return new RowsReply(id, group.State.Report, entries.MoveToImmutable(), page.IsLast);
+    }
+
+    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after)
+    {
+        var (prefix, rows) = (TypedBucket.OfType(group.Id.Type), new List<(Key Key, StoredRecord? Stored)>());
         after ??= Key.Bound(prefix, [0]);
         try
         {
             // The buckets of a type are adjacent in key order.
-            while (keys.Count < PageSize)
+            while (rows.Count < PageSize)
             {
-                var page = node.Store.ScanKeys(Partition, null, after, PageSize - keys.Count);
-                keys.AddRange(page.Select(static row => row.Key).TakeWhile(k => TypedBucket.IsOf(k.Bucket, prefix)));
+                var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count);
+                rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
                 if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
             }
 
@@ -60,7 +151,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 
             // Another state machine may have taken the report.
             group.CheckDiscards();
-            return keys;
+            return rows;
         }
         catch (StoreFailedException fault)
         {
@@ -69,31 +160,9 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         }
     }
 
-    /// <summary>Returns the response to another voter's request, or null if the store fails.</summary>
-    public RowsReply? Respond(RowsGet get)
-    {
-        if (!group.State.Report.OffersRows || !get.Configuration.Equals(group.Configuration))
-            return new RowsReply(get.Id, group.State.Report, [], IsLast: false);
-
-        var isPage = get.Keys.IsEmpty;
-        if ((isPage ? ScanKeys(get.After) : [.. get.Keys]) is not { } keys) return null;
-
-        var (rows, bytes) = (ImmutableArray.CreateBuilder<RowEntry>(), 0L);
-        foreach (var key in keys.TakeWhile(_ => bytes < MaxReplyBytes))
-        {
-            var read = Read(key, mayOmitValue: isPage, out _, out var isCorrupt);
-            if (read is null && !isCorrupt) return null;
-
-            var row = read ?? ConsistentRow.None;
-            var record = isPage ? Record.Empty : row.Record;
-            rows.Add(new RowEntry(key, row.Accepted, HasValue: !row.Accepted.IsNone && !row.Record.IsDeleted, record));
-            bytes += key.Name.Length + record.EstimatedSize;
-        }
-
-        // The report is taken last, so that it shows any damage that these reads have found.
-        var isLast = keys.Count < PageSize && rows.Count == keys.Count;
-        return new RowsReply(get.Id, group.State.Report, rows.DrainToImmutable(), isLast);
-    }
+    // A source of a forced configuration goes on offering its other rows after it has found a corrupt one.
+    private ConsistentRow? ReadOrNone(Key key, bool mayOmitValue) =>
+        Read(key, mayOmitValue, out _, out var isCorrupt) ?? (isCorrupt ? ConsistentRow.None : null);
 
     private ConsistentRow? Read(Key key, bool mayOmitValue, out bool isQueued, out bool isCorrupt)
     {

@@ -21,7 +21,7 @@ internal enum GroupRole
     /// <summary>A voter is deleting rows that may be outdated or damaged, before it copies the current ones.</summary>
     Clearing,
 
-    /// <summary>A voter is copying rows.</summary>
+    /// <summary>A voter is copying rows, and votes on the keys that it has synced.</summary>
     Syncing,
 
     /// <summary>A voter proposes and votes.</summary>
@@ -156,7 +156,10 @@ internal sealed record GroupState(
     public GroupState AfterDamage() => Report.Role switch
     {
         GroupRole.Active when Report.Configuration.Epoch > 0 => WithRole(GroupRole.Resigned, isSource: false),
-        GroupRole.Syncing => WithRole(GroupRole.Clearing, Report.Configuration.IsForced),
+        GroupRole.Syncing when Report.Configuration.IsForced => WithRole(GroupRole.Clearing, isSource: true),
+
+        // It may have voted already, and would forget that if it cleared its rows and went on in the same epoch.
+        GroupRole.Syncing => WithRole(GroupRole.Resigned, isSource: false),
         GroupRole.Retired when !Report.Configuration.IsForced => WithRole(GroupRole.Retired, isSource: false),
         _ => this,
     };

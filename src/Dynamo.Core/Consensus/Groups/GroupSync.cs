@@ -5,23 +5,29 @@ namespace Dynamo.Core;
 /// <summary>Copies a group's rows to a voter of a new epoch, and makes it active.</summary>
 /// <remarks>
 /// For each key the voter keeps the highest accepted ballot. It is complete once it has read enough sealed sources,
-/// one of which has every chosen value, or a single active voter, which has done so itself.
+/// one of which has every chosen value, or a single active voter, which has done so itself. It reads one node at a
+/// time, so that a value is normally sent once, and adds another whenever one fails or is slow.
 /// </remarks>
 internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
     private readonly List<SourceReader> _readers = [];
+    private readonly Queue<SourceReader> _spare = new();
     private int _sourcesRead;
 
     public override void OnTimer()
     {
+        // A source that stays a voter comes first: it will be active soonest, and is then sufficient.
         var configuration = group.Configuration;
-        foreach (var source in configuration.Sources.Union(configuration.Nodes))
-            if (source != Node.Self) _readers.Add(new SourceReader(Node, group, source, OnSourceRead));
-        foreach (var reader in _readers) reader.WakeAt(Node.Now);
+        foreach (var source in configuration.Sources.Intersect(configuration.Nodes)
+            .Union(configuration.Sources).Union(configuration.Nodes))
+        {
+            if (source == Node.Self) continue;
+            _readers.Add(new SourceReader(Node, group, source, this));
+            _spare.Enqueue(_readers[^1]);
+        }
 
-        // Only members are sources, but a forced configuration may reach a node that has joined since.
-        if (group.State.Report.IsSource && configuration.Sources.Contains(Node.Self))
-            OnSourceRead(isActiveVoter: false);
+        if (group.IsOwnSource) OnSourceRead(isActiveVoter: false);
+        else StartSpareReader();
     }
 
     /// <summary>Retries sources soon that may have become available.</summary>
@@ -30,12 +36,22 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
     public override void Stop()
     {
         base.Stop();
+        _spare.Clear();
         _readers.ForEach(static reader => reader.Stop());
+    }
+
+    private void StartSpareReader()
+    {
+        if (_spare.TryDequeue(out var reader)) reader.WakeAt(Node.Now);
     }
 
     private void OnSourceRead(bool isActiveVoter)
     {
-        if (!isActiveVoter && ++_sourcesRead < group.Configuration.SourcesNeeded) return;
+        if (!isActiveVoter && ++_sourcesRead < group.Configuration.SourcesNeeded)
+        {
+            StartSpareReader();
+            return;
+        }
 
         // The role is written only after the copied rows are known to be durable.
         var report = group.State.Report;
@@ -48,16 +64,19 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
     }
 
     // Reads pages of keys and ballots from one node, and fetches the records that are newer than the local ones.
-    // A voter that was not active throughout is read again once it is, because the other sources may be gone by then.
-    private sealed class SourceReader(ConsensusNode node, ConsensusGroup group, NodeId source, Action<bool> onRead)
+    // It keeps its place at the source from page to page, so that groups finish one after the other.
+    private sealed class SourceReader(ConsensusNode node, ConsensusGroup group, NodeId source, GroupSync sync)
         : RowReader(node, group)
     {
         private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(10);
 
-        private ImmutableArray<Key> _newer = [];
+        private ImmutableArray<Key> _missing = [];
         private Key? _cursor;
         private bool _hasLastPage, _isStopped, _isCounted;
         private bool _wasAlwaysActive = true;
+
+        // Whether most rows of the previous page were needed, so that the next is requested with its records.
+        private bool _isFarBehind;
         private int _failures;
 
         public void RetrySoon()
@@ -71,72 +90,103 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             _isStopped = true;
         }
 
-        protected override void Continue() => Request(source, _cursor, _newer, _failures);
+        protected override void Continue()
+        {
+            if (!TryAcquire(source)) return;
+            if (!_missing.IsEmpty) RequestRecords(_missing);
+            else if (_isFarBehind) RequestRecords(_cursor);
+            else if (!HasPageGet) RequestBallots(_cursor, own: null);
+            else if (Group.Rows.Scan(_cursor) is { } own && !_isStopped) RequestBallots(_cursor, own);
+            else Fail();
+        }
 
         protected override void OnFailure()
         {
-            if (!_isStopped) WakeAfter(Node.Backoff(_failures++, Node.Settings.ReplicaTimeout / 4, MaxBackoff));
+            if (_isStopped) return;
+            WakeAfter(Node.Backoff(_failures++, Node.Settings.ReplicaTimeout / 4, MaxBackoff));
+            sync.StartSpareReader();
         }
 
-        protected override void OnRows(RowsReply reply)
+        protected override bool OnOverdue(int timeouts)
         {
-            if (_isCounted && reply.Report.Role != GroupRole.Active)
+            sync.StartSpareReader();
+            return true;
+        }
+
+        protected override void OnRows(RowsReply reply, Key? lastKey)
+        {
+            var isPage = _missing.IsEmpty;
+            if ((_isCounted && reply.Report.Role != GroupRole.Active) || FindNeeded(reply, isPage) is not { } needed)
             {
-                OnFailure();
+                Fail();
                 return;
-            }
-
-            List<RowEntry> newer = [];
-            foreach (var entry in reply.Rows)
-            {
-                if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is not { } local)
-                {
-                    OnFailure();
-                    return;
-                }
-
-                if (entry.Accepted > local.Accepted) newer.Add(entry);
             }
 
             _failures = 0;
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;
-            if (_newer.IsEmpty)
+            var hasRecords = !isPage || _isFarBehind;
+            if (isPage)
             {
-                (_newer, _hasLastPage) = ([.. newer.Select(static entry => entry.Key)], reply.IsLast);
-                if (!reply.Rows.IsEmpty) _cursor = reply.Rows[^1].Key;
-                Advance();
-                return;
+                _cursor = lastKey ?? _cursor;
+                _hasLastPage = reply.IsLast;
+                _isFarBehind = HasPageGet && 2 * needed.Count > reply.Rows.Length;
+                _missing = hasRecords ? [] : [.. needed.Select(static entry => entry.Key)];
+            }
+            else
+            {
+                _missing = _missing[Math.Min(reply.Rows.Length, _missing.Length)..];
             }
 
-            // This voter has promised nothing in the epoch, so copying one of its ballots amounts to accepting it.
-            // That includes the promise of the next ballot, on which the proposer relies if the accept arrives later.
-            _newer = _newer[Math.Min(reply.Rows.Length, _newer.Length)..];
-            foreach (var entry in newer) Node.ReportToWatchers(entry.Key);
-            var changes = newer.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
+            if (hasRecords) Store(needed);
+            else Advance();
+        }
+
+        // Returns the rows to copy, or null if the local ones cannot be read.
+        private List<RowEntry>? FindNeeded(RowsReply reply, bool isPage)
+        {
+            var local = isPage ? Group.Rows.ReadPage(_cursor, reply.Rows) : Group.Rows.ReadEach(reply.Rows);
+            if (local is null || _isStopped) return null;
+
+            // A synced row is left alone. It needs nothing from earlier epochs, and a copy could break its promise.
+            return [.. reply.Rows.Where((entry, i) => entry.Accepted > local[i].Accepted && !Group.HasSynced(local[i]))];
+        }
+
+        // This voter has promised nothing for these keys in the epoch, so copying a ballot amounts to accepting it.
+        // That includes the promise of the next ballot, on which the proposer relies if the accept arrives later.
+        private void Store(List<RowEntry> rows)
+        {
+            foreach (var entry in rows) Node.ReportToWatchers(entry.Key);
+            var changes = rows.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
             Node.Write([.. changes], Advance);
         }
 
         private void Advance()
         {
             if (_isStopped) return;
-            if (!_newer.IsEmpty || !_hasLastPage)
+            if (!_missing.IsEmpty || !_hasLastPage)
             {
-                Continue();
+                // If the voter cannot vote yet, requests are waiting for the copy.
+                if (Group.IsVoting && Node.RowThrottle.CopyPause > TimeSpan.Zero) WakeAfter(Node.RowThrottle.CopyPause);
+                else Continue();
                 return;
             }
 
             var isActiveVoter = _wasAlwaysActive;
-            if (isActiveVoter || Group.Configuration.IndexOf(source) < 0)
-            {
-                Stop();
-            }
-            else
-            {
-                (_cursor, _hasLastPage, _wasAlwaysActive, _isCounted) = (null, false, true, true);
-                OnFailure();
-            }
+            if (isActiveVoter || Group.Configuration.IndexOf(source) < 0) Stop();
+            else PrepareSecondPass();
+            sync.OnSourceRead(isActiveVoter);
+        }
 
-            onRead(isActiveVoter);
+        // A voter that was not active throughout may be read again once it is, because the other sources may be gone.
+        private void PrepareSecondPass()
+        {
+            Release();
+            _cursor = null;
+            _hasLastPage = false;
+            _isFarBehind = false;
+            _wasAlwaysActive = true;
+            _isCounted = true;
+            sync._spare.Enqueue(this);
         }
     }
 }

@@ -14,11 +14,19 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
     private bool MustKeepRows => _report is { Role: GroupRole.Clearing, IsSource: false } && _cursor is null
         && !group.Peers.AreRowsDispensable();
 
+    private ConcurrencyLimit Limit => Node.RowThrottle.Of(Node.Self).Limit;
+
+    public override void Stop()
+    {
+        base.Stop();
+        Limit.Exit(this);
+    }
+
     public override void OnTimer()
     {
         if (group.Rows.ScanKeys(_cursor) is not { } keys)
         {
-            WakeAfter(Node.Settings.ReplicaTimeout);
+            Pause(Node.Settings.ReplicaTimeout);
         }
         else if (keys.Count == 0)
         {
@@ -27,9 +35,9 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         }
         else if (MustKeepRows)
         {
-            WakeAfter(Node.Backoff(_waits++, Node.Settings.ReplicaTimeout / 4, Node.Settings.ReplicaTimeout * 10));
+            Pause(Node.Backoff(_waits++, Node.Settings.ReplicaTimeout / 4, Node.Settings.ReplicaTimeout * 10));
         }
-        else
+        else if (Limit.TryEnter(this))
         {
             _cursor = keys[^1];
             Node.Write([.. keys.Where(key => !_report.IsSource || IsCorrupt(key)).Select(group.Rows.Remove)], () =>
@@ -37,6 +45,12 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
                 if (IsCurrent) WakeAt(Node.Now);
             });
         }
+    }
+
+    private void Pause(TimeSpan delay)
+    {
+        Limit.Exit(this);
+        WakeAfter(delay);
     }
 
     private bool IsCorrupt(Key key) => Node.Store.Read(group.Id.Partition, key).Status == StoreReadStatus.Corrupt;

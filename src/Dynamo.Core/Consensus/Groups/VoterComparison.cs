@@ -2,81 +2,166 @@ namespace Dynamo.Core;
 
 /// <summary>Anti-entropy for a group: it finds the keys for which this voter has missed an accept.</summary>
 /// <remarks>
-/// Such a key gets a Paxos round and is never copied, because a copy would bypass this voter's promises. The voter
-/// reads its own rows first, which finds damage, tombstones and expiring values.
+/// Such a key gets a Paxos round and is never copied, because a copy would bypass this voter's promises. A pass reads
+/// the voter's own rows page by page, which finds damage, tombstones and expiring values, and compares each page with
+/// the other voters. <see cref="RowThrottle"/> limits the rate, so more keys make a pass longer but not more costly
+/// per second.
 /// </remarks>
 internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) : RowReader(node, group)
 {
-    private readonly Queue<NodeId> _sources = new();
-    private Key? _cursor;
-    private bool _mustRepeat;
+    private const int MaxTimeouts = 4;
 
-    /// <summary>Schedules a comparison after a random delay, which spreads those of many groups.</summary>
+    // The voters that the pass compares, and the reachable ones with which it has failed.
+    private readonly List<NodeId> _peers = [], _failed = [];
+    private Pass _pass;
+    private Instant _promptAt = Instant.Never, _routineAt = Instant.Never;
+
+    // The own page that is being compared, the key before it, and how far the comparison with which peer has got.
+    private RowPage? _page;
+    private Key? _cursor, _peerCursor;
+    private int _peerIndex;
+
+    private enum Pass
+    {
+        None,
+
+        /// <summary>The periodic pass, at a low rate.</summary>
+        Routine,
+
+        /// <summary>A pass after an event that makes differences likely.</summary>
+        Prompt,
+
+        /// <summary>A prompt pass with only the voters that failed in the previous one.</summary>
+        Retry,
+    }
+
+    private Instant Soon => Node.Now + Node.Jitter(Node.Settings.SyncAfterReturn + Node.Settings.ReplicaTimeout);
+
+    /// <summary>Schedules a prompt pass after a random delay, which spreads those of many groups.</summary>
     public void ScheduleSoon()
     {
-        if (_sources.Count > 0) _mustRepeat = true;
-        else WakeBy(Node.Now + Node.Jitter(Node.Settings.SyncAfterReturn + Node.Settings.ReplicaTimeout));
+        _promptAt = Instant.Min(_promptAt, Soon);
+        if (_pass == Pass.Routine) Abandon();
+        if (_pass == Pass.None) WakeBy(_promptAt);
     }
 
     public override void Stop()
     {
-        base.Stop();
-        _sources.Clear();
-        (_cursor, _mustRepeat) = (null, false);
+        Abandon();
+        _failed.Clear();
+        _promptAt = Instant.Never;
+        _routineAt = Instant.Never;
     }
 
     protected override void Continue()
     {
-        if (_sources.Count == 0)
-            foreach (var voter in Group.Configuration.Nodes.OrderBy(voter => voter != Node.Self))
-                _sources.Enqueue(voter);
-
-        if (Node.MayStartBackgroundRound)
+        if (_pass == Pass.None) BeginPass();
+        if (!Node.MayStartBackgroundRound || (_page is null && !TryReadPage()))
         {
-            Request(_sources.Peek(), _cursor, []);
-            return;
+            Release();
+            if (Group.IsServing) WakeAfter(Node.Jitter(Node.Settings.ReplicaTimeout));
         }
-
-        Node.RowRequests.Exit(this);
-        WakeAfter(Node.Jitter(Node.Settings.ReplicaTimeout));
+        else if (_peerIndex == _peers.Count)
+        {
+            EndPage();
+        }
+        else if (TryAcquire(_peers[_peerIndex]))
+        {
+            RequestBallots(_peerCursor, ReferenceEquals(_peerCursor, _cursor) ? _page : null);
+        }
     }
 
-    protected override void OnRows(RowsReply reply)
+    protected override void OnRows(RowsReply reply, Key? lastKey)
     {
-        foreach (var entry in reply.Rows)
+        Release();
+        var page = _page!;
+        if (!reply.Rows.IsEmpty) RepairMissed(page, reply);
+        if (!Group.IsServing) return;
+
+        // A peer that has more keys needs several pages to cover this one.
+        if (reply.IsLast || lastKey is null || (!page.IsLast && lastKey.CompareTo(page.LastKey) >= 0))
         {
-            var read = Group.Rows.Read(entry.Key, out _, mayOmitValue: true);
-            if (read is { } local)
-            {
-                Group.Reaper.TrackIfNew(entry.Key, local);
-
-                // A tombstone for a missing row is left to the voter that still has it.
-                if (entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
-                    Group.Proposer.Refresh(entry.Key);
-            }
-
-            if (!Group.IsServing) return;
-            _cursor = entry.Key;
+            _peerIndex++;
+            _peerCursor = _cursor;
+        }
+        else
+        {
+            _peerCursor = lastKey;
         }
 
-        if (reply.IsLast) NextSource();
-        else WakeAfter(Node.Settings.SyncPause);
+        Continue();
     }
 
     // An unreachable voter is compared when it returns.
     protected override void OnFailure()
     {
-        _mustRepeat |= Node.IsReachable(_sources.Peek());
-        NextSource();
+        if (Node.IsReachable(_peers[_peerIndex])) _failed.Add(_peers[_peerIndex]);
+        _peers.RemoveAt(_peerIndex);
+        _peerCursor = _cursor;
+        WakeAt(Node.Now);
     }
 
-    private void NextSource()
+    protected override bool OnOverdue(int timeouts) => timeouts < MaxTimeouts;
+
+    private void BeginPass()
     {
-        _sources.Dequeue();
+        _pass = Node.Now >= _promptAt ? Pass.Prompt : Node.Now >= _routineAt ? Pass.Routine : Pass.Retry;
+        if (_pass == Pass.Prompt) _promptAt = Instant.Never;
+        _peers.AddRange(_pass == Pass.Retry ? _failed : Group.Configuration.Nodes.Where(voter => voter != Node.Self));
+        _failed.Clear();
+    }
+
+    private bool TryReadPage()
+    {
+        if (Group.Rows.Scan(_cursor) is not { } page || !Group.IsServing) return false;
+        foreach (var (key, row) in page.Rows) Group.Reaper.TrackIfNew(key, row);
+        _page = page;
+        _peerIndex = 0;
+        _peerCursor = _cursor;
+        return true;
+    }
+
+    private void RepairMissed(RowPage page, RowsReply reply)
+    {
+        var own = page.Rows.ToDictionary(static entry => entry.Key, static entry => entry.Row.Accepted);
+        foreach (var entry in reply.Rows)
+        {
+            if (!page.Covers(entry.Key) || entry.Accepted <= own.GetValueOrDefault(entry.Key)) continue;
+
+            // The page may be outdated by now. A tombstone for a missing row is left to the voter that still has it.
+            if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is { } local
+                && entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
+                Group.Proposer.Refresh(entry.Key);
+            if (!Group.IsServing) return;
+        }
+    }
+
+    private void EndPage()
+    {
+        var page = _page!;
+        var resumeAt = _pass == Pass.Routine
+            ? Node.RowThrottle.ChargeRoutine(page.Rows.Count * (1 + _peers.Count))
+            : Node.RowThrottle.ChargePrompt(page.Rows.Count);
+        _page = null;
+        _cursor = page.LastKey;
+        if (page.IsLast || (_pass == Pass.Retry && _peers.Count == 0)) EndPass(resumeAt);
+        else WakeAt(resumeAt);
+    }
+
+    private void EndPass(Instant resumeAt)
+    {
+        if (_pass != Pass.Retry && Node.Settings.SyncEvery > TimeSpan.Zero)
+            _routineAt = resumeAt + Node.Jitter(Node.Settings.SyncEvery * 2);
+        Abandon();
+        WakeAt(Instant.Min(Instant.Min(_promptAt, _routineAt), _failed.Count > 0 ? Soon : Instant.Never));
+    }
+
+    private void Abandon()
+    {
+        base.Stop();
+        _pass = Pass.None;
+        _peers.Clear();
+        _page = null;
         _cursor = null;
-        if (_sources.Count > 0) WakeAfter(Node.Settings.SyncPause);
-        else if (_mustRepeat) ScheduleSoon();
-        else if (Node.Settings.SyncEvery > TimeSpan.Zero) WakeAfter(Node.Jitter(Node.Settings.SyncEvery * 2));
-        if (_sources.Count == 0) _mustRepeat = false;
     }
 }

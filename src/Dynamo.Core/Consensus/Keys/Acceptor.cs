@@ -7,9 +7,22 @@ namespace Dynamo.Core;
 internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 {
     /// <summary>Promises a ballot, and returns the accepted record if the proposer does not have it.</summary>
-    public void OnPrepare(NodeId from, PaxosPrepare prepare)
+    /// <param name="from">The proposer.</param>
+    /// <param name="prepare">The request.</param>
+    /// <param name="fetched">The result of the <see cref="KeyFetch"/> for this request, if it needed one.</param>
+    public void OnPrepare(NodeId from, PaxosPrepare prepare, ConsistentRow? fetched = null)
     {
         if (ReadForVote(from, prepare.Id, prepare.Key, prepare.Ballot.Epoch, out _) is not { } row) return;
+
+        // A promise reports the row, so the row must not lack a value that was chosen in an earlier epoch.
+        if (!group.HasSynced(row) && fetched is null)
+        {
+            new KeyFetch(node, group, from, prepare).Start();
+            return;
+        }
+
+        var isCopied = !group.HasSynced(row) && fetched!.Value.Accepted > row.Accepted;
+        if (isCopied) row = fetched!.Value;
 
         // An equal ballot is rejected too, because a proposer that has restarted may have used it for another value.
         if (prepare.Ballot <= PromiseOf(row))
@@ -22,10 +35,11 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         // between them, so the proposer learns of every lower ballot that this voter will ever accept.
         var record = row.Accepted > prepare.Known ? row.Record : Record.Empty;
         var reply = new PaxosReply(prepare.Id, Vote.Granted, prepare.Ballot, row.Accepted, record);
-        Store(prepare.Key, row with { Promised = prepare.Ballot }, from, reply);
+        Store(prepare.Key, row with { Promised = prepare.Ballot }, from, reply, isChange: isCopied);
     }
 
     /// <summary>Accepts a record, and promises the proposer's next ballot so that it can skip the prepare.</summary>
+    /// <remarks>The key need not be synced: the record supersedes everything from earlier epochs.</remarks>
     public void OnAccept(NodeId from, PaxosAccept accept)
     {
         var (id, key, ballot, record) = accept;
@@ -56,6 +70,13 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             return;
 
         // A queued accept is no vote yet: a crash would undo it after the reader has counted it towards a majority.
+        // The sync may still replace the row with any ballot of an earlier epoch.
+        if (!group.HasSynced(row))
+        {
+            node.Send(from, PaxosReply.Abstention(read.Id));
+            return;
+        }
+
         node.Effects.Observe(Observation.ReplicaRead.Instance);
         var reply = new PaxosReply(read.Id, Vote.Granted, row.Promised, row.Accepted, Record.Empty);
         if (isQueued) node.SendWhenDurable(from, reply);
@@ -116,13 +137,13 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             && (PromiseOf(row) >= tombstone.Accepted || tombstone.Accepted.Epoch < group.Configuration.Epoch));
     }
 
-    // Returns null, after responding, if this node cannot vote. Only an active voter of the ballot's epoch may: a
-    // sealed one has offered its rows as final, and a syncing one may lack a chosen value.
+    // Returns null, after responding, if this node cannot vote. Only a voter of the ballot's epoch may: a sealed one
+    // has offered its rows as final.
     private ConsistentRow? ReadForVote(
         NodeId from, RequestId id, Key key, int epoch, out bool isQueued, bool mayOmitValue = false)
     {
         isQueued = false;
-        if (group.Serves(epoch) && group.Rows.Read(key, out isQueued, mayOmitValue) is { } row) return row;
+        if (group.VotesIn(epoch) && group.Rows.Read(key, out isQueued, mayOmitValue) is { } row) return row;
         node.Send(from, PaxosReply.Abstention(id));
         return null;
     }
@@ -134,7 +155,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     private void Store(Key key, ConsistentRow row, NodeId from, PaxosReply reply, bool isChange = false)
     {
         Invariant.Holds(row.Promised > row.Accepted, "A voter's promise is above the ballot that it has accepted.");
-        Invariant.Holds(group.Serves(row.Promised.Epoch), "A voter votes only in the epoch in which it is active.");
+        Invariant.Holds(group.VotesIn(row.Promised.Epoch), "A voter votes only in its current epoch.");
         if (node.IsStoreOverloaded)
         {
             node.Effects.Observe(new Observation.Shed(ShedPlace.Store));
@@ -148,7 +169,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
             node.Effects.Observe(Observation.ReplicaWritten.Instance);
             node.Send(from, reply);
         });
-        group.Reaper.Track(key, row);
+        if (group.IsServing) group.Reaper.Track(key, row);
         if (row.Promised.Round > Ballot.HighRound) group.Reconfigurer.OnRoundsRunningOut();
     }
 }

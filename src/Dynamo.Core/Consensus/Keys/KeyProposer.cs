@@ -95,7 +95,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         {
             Finish();
         }
-        else if (!group.IsServing)
+        else if (!group.IsVoting)
         {
             BackOff();
         }
@@ -134,7 +134,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void SendAccept()
     {
-        Invariant.Holds(group.Serves(_ballot.Epoch), "A round ends with its epoch.");
+        Invariant.Holds(group.VotesIn(_ballot.Epoch), "A round ends with its epoch.");
         if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);

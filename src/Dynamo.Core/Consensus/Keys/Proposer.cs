@@ -30,7 +30,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     /// <summary>Starts a client's operation. A read first tries to complete without a Paxos round.</summary>
     public void Start(Key key, PendingOperation pending)
     {
-        if (pending.Operation.IsWrite || !group.IsServing || IsBusyWith(key)) Enqueue(key, pending);
+        if (pending.Operation.IsWrite || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
         else new QuorumRead(node, group, key, pending).Start();
     }
 
@@ -45,7 +45,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     public void Enqueue(Key key, PendingOperation pending)
     {
         var proposer = _busyKeys.GetValueOrDefault(key);
-        if (!group.IsServing) pending.Respond(node, CallStatus.NotVoter);
+        if (!group.IsVoting) pending.Respond(node, CallStatus.NotVoter);
         else if (node.View.Clock.IsWrong) pending.Respond(node, node.ClockRejection);
         else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
         else (proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key))).Enqueue(pending);

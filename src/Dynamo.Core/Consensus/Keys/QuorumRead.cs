@@ -3,7 +3,9 @@ namespace Dynamo.Core;
 /// <summary>A read that writes nothing: it succeeds if a majority has accepted the same ballot as this node.</summary>
 /// <remarks>
 /// Such a ballot was chosen, and a later one that was chosen before the read began would show at one of those voters.
-/// This does not hold for a ballot of an earlier epoch, whose rows may have been copied without being chosen.
+/// A row of an earlier epoch may have been copied without being chosen, and another voter may have a higher ballot that
+/// a round would prefer. Such a row therefore needs every voter. Each has synced the key and so copies no other ballot,
+/// which leaves this row as the only one that any round of this epoch or a later one can start from.
 /// </remarks>
 internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key key, PendingOperation pending)
     : ConsensusTask(node)
@@ -14,6 +16,8 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private VoteCount _votes;
     private PaxosRead? _request;
     private int _nextVoter = 1;
+
+    private bool NeedsEveryVoter => !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
 
     public void Start()
     {
@@ -28,6 +32,12 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         _row = row;
         _votes = new VoteCount(_configuration);
         _votes.Expect(_ownIndex);
+        if (NeedsEveryVoter && !QueryEveryVoter())
+        {
+            FallBack();
+            return;
+        }
+
         Count(Node.Self, agrees: true);
     }
 
@@ -41,27 +51,35 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         if (!QueryNextVoter()) FallBack();
     }
 
-    private bool MayReturn(ConsistentRow row) => row.Accepted.IsNone
-        || (row.Accepted.Epoch == _configuration.Epoch && row.Record.NextExpiry > Node.Now.Microseconds
-            && !Node.View.Clock.IsWrong);
+    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && (row.Accepted.IsNone
+        || (row.Record.NextExpiry > Node.Now.Microseconds && !Node.View.Clock.IsWrong));
 
     // Only as many voters are queried as a majority needs. Another is added for each that disagrees or is slow.
     private void Count(NodeId voter, bool agrees)
     {
         if (!_votes.Add(voter, agrees)) return;
-        if (_votes.HasMajority)
+        if (NeedsEveryVoter ? _votes.IsUnanimous : _votes.HasMajority)
         {
             Stop();
             pending.Respond(Node, CallStatus.Done, _row.Record);
             return;
         }
 
-        while (!_votes.MayReachMajority)
+        while (NeedsEveryVoter ? !agrees : !_votes.MayReachMajority)
         {
             if (QueryNextVoter()) continue;
             FallBack();
             return;
         }
+    }
+
+    // A round needs only a majority, so it is the alternative to waiting for a slow voter.
+    private bool QueryEveryVoter()
+    {
+        if (!_configuration.Voters.All(voter => Node.IsReachable(voter.Node))) return false;
+        while (_nextVoter < _configuration.Voters.Length) QueryNextVoter();
+        WakeAfter(Node.HedgeDelay(_configuration));
+        return true;
     }
 
     private bool QueryNextVoter()

@@ -32,6 +32,9 @@ internal sealed class MessageInvariants(
             case RowsGet get:
                 _requests[(from.Name, to.Name, get.Id)] = new Request(get, Key: null, SealedOn: null);
                 break;
+            case PageGet get:
+                _requests[(from.Name, to.Name, get.Id)] = new Request(get, Key: null, SealedOn: null);
+                break;
         }
 
         void Note(RequestId id, Key key, int epoch)
@@ -50,7 +53,7 @@ internal sealed class MessageInvariants(
                 when _requests.GetValueOrDefault((to.Name, from.Name, vote.Id)) is { Key: { } key } request:
                 CheckVote(from, key, request, vote);
                 break;
-            case RowsReply rows when _requests.GetValueOrDefault((to.Name, from.Name, rows.Id))?.Message is RowsGet get:
+            case RowsReply rows when _requests.GetValueOrDefault((to.Name, from.Name, rows.Id))?.Message is IGroupMessage get:
                 if (rows.Report.OffersRows) CheckRole(from, get.Group, rows.Report);
                 break;
             case ConsistentCall { Operation.IsWrite: true, Ticket.Session: not 0 } call:

@@ -7,6 +7,7 @@ namespace Dynamo.Simulation;
 internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode, string> violate)
 {
     private readonly Dictionary<NodeId, Store> _stores = [];
+    private readonly ChosenValues _chosen = new();
     private readonly Dictionary<(Key Key, Ballot Ballot), Dot> _versions = [];
     private readonly Dictionary<(PartitionId Partition, int Epoch), GroupConfiguration> _configurations = [];
     private readonly Dictionary<(Voter Voter, PartitionId Partition), int> _activeEpochs = [];
@@ -64,6 +65,9 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
             if (epoch < old.Report.Configuration.Epoch) violate(node, $"returned to {configuration} of {partition}");
             if (state.Report == old.Report && (state.Floor < old.Floor || state.Next.Promised < old.Next.Promised))
                 violate(node, $"lowered a promise in the state of {partition}");
+            if (old.Report.Role == GroupRole.Syncing && role == GroupRole.Clearing && !configuration.IsForced
+                && epoch == old.Report.Configuration.Epoch)
+                violate(node, $"cleared the rows of {partition} in an epoch in which it may have voted");
         }
 
         // Forced configurations are not chosen, and two administrators may force different ones.
@@ -76,6 +80,7 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
         else if (role is GroupRole.Clearing or GroupRole.Syncing && _activeEpochs.GetValueOrDefault(voter, -1) >= epoch)
             violate(node, $"joined {configuration} of {partition} again under the voter id of its earlier votes");
 
+        if (configuration.IsForced) _chosen.OnForced(partition, epoch);
         store.Groups[partition] = state;
         _reports.Add((node.Name, partition, state.Report));
     }
@@ -83,11 +88,15 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     private void OnPut(SimulatedNode node, Store store, PartitionId partition, Key key, ConsistentRow row)
     {
         var old = store.Rows.GetValueOrDefault(key, ConsistentRow.None);
-        if (store.Active(partition) is { } state)
+        if (store.Voting(partition) is { } state)
         {
+            if (_chosen.OnVote(node.Name, partition, state.Report.Configuration, key, row) is { } missing)
+                violate(node, $"promised {row.Promised} for {key} without the value that was chosen at {missing}");
             if (row.Accepted < old.Accepted)
                 violate(node, $"replaced the accepted ballot {old.Accepted} of {key} with {row.Accepted}");
-            if (row.Promised < old.Promised)
+
+            // A copy may replace a promise of a sealed epoch, in which nothing can be accepted any more.
+            if (row.Promised < old.Promised && old.Promised.Epoch == state.Report.Configuration.Epoch)
                 violate(node, $"lowered its promise for {key} from {old.Promised} to {row.Promised}");
             if (row.Promised.Epoch > state.Report.Configuration.Epoch)
                 violate(node, $"promised {row.Promised} for {key} before that epoch began");
@@ -111,6 +120,7 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     private void OnRemove(SimulatedNode node, Store store, PartitionId partition, Key key, ConsistentRow row)
     {
         if (store.Active(partition) is not { } state) return;
+        _chosen.OnReaped(key);
         if (HasValue(row)) violate(node, $"reaped {key}, which has a value");
         if (state.Floor < row.Promised) violate(node, $"reaped {key} without raising its floor to {row.Promised}");
         foreach (var voter in state.Report.Configuration.Nodes)
@@ -154,6 +164,11 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
         public Dictionary<Key, ConsistentRow> Rows { get; } = [];
 
         public Dictionary<PartitionId, GroupState> Groups { get; } = [];
+
+        public GroupState? Voting(PartitionId partition) =>
+            Groups.GetValueOrDefault(partition) is { Report: { Role: GroupRole.Syncing, Configuration.IsForced: false } } state
+                ? state
+                : Active(partition);
 
         public GroupState? Active(PartitionId partition) =>
             Groups.GetValueOrDefault(partition) is { Report.Role: GroupRole.Active } state ? state : null;

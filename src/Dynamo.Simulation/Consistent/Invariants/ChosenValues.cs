@@ -1,0 +1,35 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>The latest chosen ballot of each key, which a voter must have before it votes in a later epoch.</summary>
+internal sealed class ChosenValues
+{
+    private readonly Dictionary<(Key Key, Ballot Ballot), HashSet<NodeId>> _acceptors = [];
+    private readonly Dictionary<Key, Ballot> _chosen = [];
+    private readonly Dictionary<PartitionId, int> _forcedEpochs = [];
+
+    /// <summary>Notes a configuration that may have lost the values of earlier epochs.</summary>
+    public void OnForced(PartitionId partition, int epoch) =>
+        _forcedEpochs[partition] = Math.Max(epoch, _forcedEpochs.GetValueOrDefault(partition));
+
+    public void OnReaped(Key key) => _chosen.Remove(key);
+
+    /// <summary>Notes a voter's durable row. Returns the chosen ballot that it wrongly lacks, or null.</summary>
+    public Ballot? OnVote(NodeId voter, PartitionId partition, GroupConfiguration configuration, Key key, ConsistentRow row)
+    {
+        var chosen = _chosen.GetValueOrDefault(key);
+        if (row.Accepted.Epoch == configuration.Epoch && !row.Accepted.IsNone)
+        {
+            if (!_acceptors.TryGetValue((key, row.Accepted), out var acceptors))
+                _acceptors.Add((key, row.Accepted), acceptors = []);
+            if (acceptors.Add(voter) && acceptors.Count == configuration.Majority)
+                _chosen[key] = Ballot.Max(chosen, row.Accepted);
+        }
+
+        return row.Promised.Epoch == configuration.Epoch && row.Accepted < chosen
+            && chosen.Epoch < configuration.Epoch && chosen.Epoch >= _forcedEpochs.GetValueOrDefault(partition)
+                ? chosen
+                : null;
+    }
+}
