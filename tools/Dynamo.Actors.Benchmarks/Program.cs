@@ -13,7 +13,7 @@ using Dynamo.Actors.Benchmarks.Watching;
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
 //   watch         a session of loads on a watched bucket
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
-//   skeleton, ping-pong, ddata
+//   skeleton, ddata
 //                 the baselines: nodes, which print "ready" and run until their input ends, and with
 //                 --role client the same measured load on them
 // A measured load prints "measuring" when its warm-up ends, and ends with one line of JSON.
@@ -37,8 +37,6 @@ try
             return await DataTypesBench.Run(arguments);
         case "skeleton":
             return await SkeletonNode.Run(arguments);
-        case "ping-pong":
-            return await PingPong.Run(arguments);
         case "ddata":
             return await ReplicatedNode.Run(arguments);
         default:
@@ -56,9 +54,8 @@ catch (UsageException wrong)
           {WatchBench.Usage}
           {DataTypesBench.Usage}
           {SkeletonNode.Usage}
-          {PingPong.Usage}
           {ReplicatedNode.Usage}
-          skeleton|ping-pong|ddata --role client --nodes HOST:PORT,... [--batched true]
+          skeleton|ddata --role client --nodes HOST:PORT,...
         A measured load also takes
         {LoadPlan.Usage}
         """);

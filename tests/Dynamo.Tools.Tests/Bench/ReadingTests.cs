@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
@@ -7,7 +6,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>Tests the harness's parsers: child process output, Redis replies and the command line.</summary>
+/// <summary>Tests the harness's parsers: child process output and the command line.</summary>
 public sealed class ReadingTests
 {
     private static readonly LoadLatencies Latencies = new(10, 1.5, 1, 4, 9, 12);
@@ -68,19 +67,6 @@ public sealed class ReadingTests
                 ["node_gets_total"] = gets, ["node_puts_total"] = puts, ["link_request_messages_sent_total"] = messages, ["link_request_frames_sent_total"] = 7,
                 ["keys"] = keys, ["memory_total"] = memory, ["storage_row_cache_bytes"] = cached, ["requests_in_flight"] = 0, ["storage_queued_writes"] = 0, ["hints"] = hints, ["nodename"] = "n",
             });
-    }
-
-    [Theory]
-    [InlineData("+OK\r\n+OK\r\n", 5, false)]
-    [InlineData("$-1\r\n", 5, false)]
-    [InlineData("$3\r\nabc\r\n+OK\r\n", 9, false)]
-    [InlineData("$0\r\n\r\n", 6, false)]
-    [InlineData("-ERR no\r\n", 9, true)]
-    public void A_redis_reply_is_parsed_only_when_complete(string bytes, int length, bool isError)
-    {
-        Assert.True(RespReply.TryRead(Encoding.ASCII.GetBytes(bytes), out var read, out var wasError));
-        Assert.Equal((length, isError), (read, wasError));
-        for (var cut = 0; cut < length; cut++) Assert.False(RespReply.TryRead(Encoding.ASCII.GetBytes(bytes[..cut]), out _, out _));
     }
 
     [Fact]

@@ -14,10 +14,10 @@ internal sealed class FrameClient : LoadActor
     private readonly Outboxes _outboxes;
     private int _next;
 
-    public FrameClient(LoadPlan plan, string program, TaskCompletionSource<LoadReport> done, IReadOnlyList<IActorRef> nodes, bool isBatched)
+    public FrameClient(LoadPlan plan, string program, TaskCompletionSource<LoadReport> done, IReadOnlyList<IActorRef> nodes)
         : base(plan, program, done)
     {
-        _outboxes = new Outboxes(Self, isBatched);
+        _outboxes = new Outboxes(Self);
         _nodes = [.. nodes.Select(static n => new Outbox(n, FrameKind.Requests))];
     }
 

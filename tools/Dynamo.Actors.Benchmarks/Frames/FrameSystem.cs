@@ -52,13 +52,11 @@ internal static class FrameSystem
     {
         var plan = LoadPlan.Read(arguments);
         if (plan.ValueBytes > Frame.MaxValue) throw new UsageException($"--value-bytes is {plan.ValueBytes}; a frame holds {Frame.MaxValue}.");
-        var isBatched = arguments.Text("--batched", "true") == "true";
         var nodes = arguments.List("--nodes");
         using var system = Start(0);
         foreach (var node in nodes) await Connect(system, node, Front);
         var done = new TaskCompletionSource<LoadReport>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var name = $"{program}{(isBatched ? ", batched" : "")}";
-        system.ActorOf(Props.Create(() => new FrameClient(plan, name, done, nodes.Select(n => At(system, n, Front)).ToList(), isBatched)));
+        system.ActorOf(Props.Create(() => new FrameClient(plan, program, done, nodes.Select(n => At(system, n, Front)).ToList())));
         Console.WriteLine((await done.Task).ToJson());
         return 0;
     }

@@ -27,10 +27,10 @@ internal sealed class Outbox(IActorRef to, FrameKind kind)
 }
 
 /// <summary>
-/// An actor's outboxes. With batching, they are flushed by a message that the actor sends to itself, after the messages
-/// already in its mailbox. Otherwise each entry is sent immediately.
+/// An actor's outboxes. They are flushed by a message that the actor sends to itself, after the messages already in its
+/// mailbox.
 /// </summary>
-internal sealed class Outboxes(IActorRef self, bool isBatched)
+internal sealed class Outboxes(IActorRef self)
 {
     private readonly List<Outbox> _waiting = [];
     private readonly Dictionary<IActorRef, Outbox> _replies = [];
@@ -45,7 +45,7 @@ internal sealed class Outboxes(IActorRef self, bool isBatched)
     /// <summary>Sends or schedules an outbox after an entry has been written to it.</summary>
     public void Written(Outbox outbox)
     {
-        if (!isBatched || outbox.IsFull)
+        if (outbox.IsFull)
         {
             outbox.Flush(self);
             return;

@@ -14,14 +14,13 @@ namespace Dynamo.Actors.Benchmarks.Frames;
 /// </remarks>
 internal static class ReplicatedNode
 {
-    public const string Usage = "ddata --role replica --port PORT --peers HOST:PORT,... [--top-level 1000] [--batched true]";
+    public const string Usage = "ddata --role replica --port PORT --peers HOST:PORT,... [--top-level 1000]";
 
     public static async Task<int> Run(Arguments arguments)
     {
         if (arguments.Text("--role") == "client") return await FrameSystem.Drive("ddata", arguments);
         var peers = arguments.List("--peers");
         var topLevel = (int)arguments.Number("--top-level", 1000);
-        var isBatched = arguments.Text("--batched", "true") == "true";
         using var system = FrameSystem.Start(arguments.Number("--port"), $$"""
             akka.actor.provider = cluster
             akka.cluster {
@@ -33,7 +32,7 @@ internal static class ReplicatedNode
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Cluster.Get(system).RegisterOnMemberUp(up.SetResult);
         await up.Task;
-        system.ActorOf(Props.Create(() => new ReplicatedFront(topLevel, isBatched)), FrameSystem.Front);
+        system.ActorOf(Props.Create(() => new ReplicatedFront(topLevel)), FrameSystem.Front);
         return await FrameSystem.Serve();
     }
 }
@@ -50,9 +49,9 @@ internal sealed class ReplicatedFront : UntypedActor
     private readonly LWWDictionaryKey<string, byte[]>[] _dictionaries;
     private readonly Outboxes _outboxes;
 
-    public ReplicatedFront(int topLevel, bool isBatched)
+    public ReplicatedFront(int topLevel)
     {
-        _outboxes = new Outboxes(Self, isBatched);
+        _outboxes = new Outboxes(Self);
         _dictionaries = [.. Enumerable.Range(0, topLevel).Select(static i => new LWWDictionaryKey<string, byte[]>($"d{i}"))];
     }
 

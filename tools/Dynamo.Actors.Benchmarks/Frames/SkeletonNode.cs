@@ -10,7 +10,7 @@ namespace Dynamo.Actors.Benchmarks.Frames;
 /// </summary>
 internal static class SkeletonNode
 {
-    public const string Usage = "skeleton --role replica --port PORT --peers HOST:PORT,... [--batched true]";
+    public const string Usage = "skeleton --role replica --port PORT --peers HOST:PORT,...";
 
     private const string Replica = "replica";
 
@@ -18,16 +18,15 @@ internal static class SkeletonNode
     {
         if (arguments.Text("--role") == "client") return await FrameSystem.Drive("skeleton", arguments);
         var port = arguments.Number("--port");
-        var isBatched = arguments.Text("--batched", "true") == "true";
         var peers = arguments.List("--peers");
         using var system = FrameSystem.Start(port);
-        system.ActorOf(Props.Create(() => new SkeletonReplica(isBatched)), Replica);
+        system.ActorOf(Props.Create(() => new SkeletonReplica()), Replica);
         // Connections opened from both ends at once can leave Akka.Remote reading neither: each node dials those before it in the list.
         foreach (var earlier in peers.TakeWhile(p => !p.EndsWith($":{port}", StringComparison.Ordinal)))
             await FrameSystem.Connect(system, earlier, Replica);
         var replicas = peers.Select(p => p.EndsWith($":{port}", StringComparison.Ordinal)
-            ? system.ActorOf(Props.Create(() => new SkeletonReplica(isBatched)), "local") : FrameSystem.At(system, p, Replica)).ToList();
-        system.ActorOf(Props.Create(() => new SkeletonCoordinator(replicas, isBatched)), FrameSystem.Front);
+            ? system.ActorOf(Props.Create(() => new SkeletonReplica()), "local") : FrameSystem.At(system, p, Replica)).ToList();
+        system.ActorOf(Props.Create(() => new SkeletonCoordinator(replicas)), FrameSystem.Front);
         return await FrameSystem.Serve();
     }
 }
@@ -38,7 +37,7 @@ internal sealed class SkeletonReplica : UntypedActor
     private readonly Dictionary<string, byte[]> _values = [];
     private readonly Outboxes _outboxes;
 
-    public SkeletonReplica(bool isBatched) => _outboxes = new Outboxes(Self, isBatched);
+    public SkeletonReplica() => _outboxes = new Outboxes(Self);
 
     protected override void OnReceive(object message)
     {
@@ -78,9 +77,9 @@ internal sealed class SkeletonCoordinator : UntypedActor
     private readonly Outboxes _outboxes;
     private ulong _last;
 
-    public SkeletonCoordinator(IReadOnlyList<IActorRef> replicas, bool isBatched)
+    public SkeletonCoordinator(IReadOnlyList<IActorRef> replicas)
     {
-        _outboxes = new Outboxes(Self, isBatched);
+        _outboxes = new Outboxes(Self);
         _replicas = [.. replicas.Select(static r => new Outbox(r, FrameKind.Asks))];
     }
 

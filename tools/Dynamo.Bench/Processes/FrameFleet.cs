@@ -3,7 +3,7 @@ using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
-/// <summary>The processes of a baseline: the quorum skeleton, ping-pong or DistributedData.</summary>
+/// <summary>The processes of a baseline: the quorum skeleton or DistributedData.</summary>
 internal sealed class FrameFleet : ILoadTarget, IAsyncDisposable
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
@@ -38,7 +38,7 @@ internal sealed class FrameFleet : ILoadTarget, IAsyncDisposable
     }
 
     /// <summary>Returns the command line of the baseline's client.</summary>
-    public string[] Client(string program, params string[] options) => [program, "--role", "client", "--nodes", _nodes, .. options];
+    public string[] Client(string program) => [program, "--role", "client", "--nodes", _nodes];
 
     /// <inheritdoc/>
     public TimeSpan Processor => _processes.Aggregate(TimeSpan.Zero, static (sum, p) => sum + p.Processor);

@@ -4,7 +4,7 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Measures Dynamo's throughput through each of its APIs.</summary>
+/// <summary>Measures Dynamo's throughput through the .NET client.</summary>
 internal static class OurScenarios
 {
     private const int Nodes = 3;
@@ -12,22 +12,6 @@ internal static class OurScenarios
     public static IAsyncEnumerable<Sample> Memory(BenchEnvironment env, CancellationToken cancel) => OverClient(env, "memory", "memory", cancel);
 
     public static IAsyncEnumerable<Sample> Durable(BenchEnvironment env, CancellationToken cancel) => OverClient(env, "durable", "sqlite", cancel);
-
-    public static async IAsyncEnumerable<Sample> Http(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        await using var fleet = await NodeFleet.Start(env, Nodes, "memory", cancel);
-        foreach (var inFlight in PeerScenarios.InFlight)
-        {
-            yield return await ToolBench.Run(env, $"http {inFlight}", inFlight, ["--nodes", fleet.Urls], cancel);
-            fleet.CheckAlive();
-        }
-    }
-
-    public static async IAsyncEnumerable<Sample> Embedded(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        foreach (var inFlight in PeerScenarios.InFlight)
-            yield return await ToolBench.Run(env, $"embedded {inFlight}", inFlight, ["--target", "embedded"], cancel);
-    }
 
     public static async IAsyncEnumerable<Sample> Keys(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {

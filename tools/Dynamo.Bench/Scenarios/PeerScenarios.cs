@@ -10,14 +10,16 @@ internal static class PeerScenarios
     /// <summary>Requests in flight that throughput is compared at.</summary>
     public static readonly IReadOnlyList<int> InFlight = [64, 256];
 
-    public static IAsyncEnumerable<Sample> Skeleton(BenchEnvironment env, CancellationToken cancel) =>
-        Frames(env, "skeleton", "skeleton", 3, isBatched: true, cancel);
-
-    public static IAsyncEnumerable<Sample> Single(BenchEnvironment env, CancellationToken cancel) =>
-        Frames(env, "single", "skeleton", 3, isBatched: false, cancel);
-
-    public static IAsyncEnumerable<Sample> PingPong(BenchEnvironment env, CancellationToken cancel) =>
-        Frames(env, "ping-pong", "ping-pong", 1, isBatched: true, cancel);
+    public static async IAsyncEnumerable<Sample> Skeleton(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        await using var fleet = await FrameFleet.Start(env, "skeleton", 3, [], cancel);
+        foreach (var inFlight in InFlight)
+        {
+            yield return await Load.Measure(
+                env, $"skeleton {inFlight}", fleet, fleet.Client("skeleton"),
+                ["--in-flight", $"{inFlight}", "--no-load", inFlight == InFlight[0] ? "false" : "true"], cancel);
+        }
+    }
 
     public static async IAsyncEnumerable<Sample> DistributedData(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -28,19 +30,6 @@ internal static class PeerScenarios
             await using var fleet = await FrameFleet.Start(env, "ddata", 3, ["--top-level", $"{keys / 100}"], cancel);
             yield return await Load.Measure(
                 env, $"ddata {keys}", fleet, fleet.Client("ddata"), ["--in-flight", "256", "--keys", $"{keys}"], cancel);
-        }
-    }
-
-    private static async IAsyncEnumerable<Sample> Frames(
-        BenchEnvironment env, string name, string program, int nodes, bool isBatched, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        string[] batched = ["--batched", isBatched ? "true" : "false"];
-        await using var fleet = await FrameFleet.Start(env, program, nodes, batched, cancel);
-        foreach (var inFlight in InFlight)
-        {
-            yield return await Load.Measure(
-                env, $"{name} {inFlight}", fleet, fleet.Client(program, batched),
-                ["--in-flight", $"{inFlight}", "--no-load", inFlight == InFlight[0] ? "false" : "true"], cancel);
         }
     }
 }
