@@ -9,6 +9,9 @@ internal static class TestProject
     // Far above what any project needs: it only keeps a test that hangs from holding the whole run.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(25);
 
+    // The run is aborted, and the tests in progress are named, when none has started or ended for this long.
+    private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(8);
+
     /// <summary>Runs the tests, with an optional filter and priority. An error outside a test is one failure.</summary>
     public static TestCounts Run(Project project, string? filter, ProcessPriorityClass? priority)
     {
@@ -21,6 +24,7 @@ internal static class TestProject
             // -m:1 because the nodes of a multi-node spec are processes that want the machine for themselves.
             "test", project.Path, "-c", Repository.Configuration, "--no-build", "-m:1", "-nologo", "-v:quiet",
             "--logger", $"trx;LogFileName={project.Name}.trx", "--results-directory", folder,
+            "--blame-hang-timeout", $"{HangLimit.TotalMinutes:0}m", "--blame-hang-dump-type", "none",
         ];
         if (filter is not null) arguments.AddRange(["--filter", filter]);
         var clock = Stopwatch.StartNew();
@@ -36,6 +40,8 @@ internal static class TestProject
     {
         if (run.ExitCode is null)
             return $"The tests did not end within {Limit.TotalMinutes:0} minutes and were stopped.";
+        if (run.Lines.Any(static line => line.Contains("test run was aborted", StringComparison.OrdinalIgnoreCase)))
+            return $"A test crashed its process or hung for {HangLimit.TotalMinutes:0} minutes.\n" + string.Join('\n', run.Lines);
         if (!run.Succeeded && counts.Failed == 0)
             return "The test run itself failed.\n" + string.Join('\n', run.Errors());
         if (counts.Passed + counts.Failed + counts.Skipped.Count == 0 && !filtered)

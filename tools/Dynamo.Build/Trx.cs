@@ -9,6 +9,8 @@ namespace Dynamo.Build;
 /// </remarks>
 internal static class Trx
 {
+    private const int MaxOutputLines = 200;
+
     private static readonly XNamespace Ns = "http://microsoft.com/schemas/VisualStudio/TeamTest/2010";
 
     /// <summary>Counts the results. A skipped test fails unless its reason starts with "Needs ".</summary>
@@ -51,10 +53,10 @@ internal static class Trx
             return $"It was skipped (\"{message}\"), and no test may be skipped while it can run.";
         var stack = result.Descendants(Ns + "StackTrace").FirstOrDefault()?.Value.TrimEnd() ?? "";
         var text = string.Join('\n', new[] { message, stack }.Where(part => part.Length > 0));
-        // A node of a multi-node spec reports no message of its own; what it printed last is the nearest thing to one.
-        if (text.Length > 0) return text;
-        var output = result.Descendants(Ns + "StdOut").FirstOrDefault()?.Value ?? "";
-        return $"Outcome: {outcome}.\n" + Tail(output);
+        // The output has the logs of a test's nodes. A node of a multi-node spec reports nothing else.
+        var output = Tail(result.Descendants(Ns + "StdOut").FirstOrDefault()?.Value ?? "");
+        if (text.Length == 0) return $"Outcome: {outcome}.\n{output}";
+        return output.Length == 0 ? text : $"{text}\nOutput:\n{output}";
     }
 
     private static string Message(XElement result) =>
@@ -63,6 +65,6 @@ internal static class Trx
     private static string Tail(string output)
     {
         var lines = output.Split('\n').Select(line => line.TrimEnd()).Where(line => line.Length > 0);
-        return string.Join('\n', lines.TakeLast(20));
+        return string.Join('\n', lines.TakeLast(MaxOutputLines));
     }
 }
