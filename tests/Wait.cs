@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 
 namespace Dynamo.Tests;
 
@@ -6,7 +7,7 @@ namespace Dynamo.Tests;
 internal static class Wait
 {
     /// <summary>The default limit, which is generous because test projects compete for the CPU.</summary>
-    public static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(3);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(100);
@@ -19,6 +20,15 @@ internal static class Wait
     public static Task Eventually(string description, Func<bool> condition, TimeSpan? limit = null) =>
         Eventually(description, () => Task.FromResult(condition()), limit);
 
+    /// <summary>Polls a condition whose source code describes it well enough.</summary>
+    public static Task Eventually(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string code = "") =>
+        Eventually(code, condition);
+
+    /// <inheritdoc cref="Eventually(Func{bool}, string)"/>
+    public static Task Eventually(
+        Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string code = "") =>
+        Eventually(code, condition);
+
     /// <inheritdoc cref="Eventually(string, Func{bool}, TimeSpan?)"/>
     public static async Task Eventually(string description, Func<Task<bool>> condition, TimeSpan? limit = null)
     {
@@ -30,7 +40,8 @@ internal static class Wait
             while (!await condition().WaitAsync(deadline.Token))
             {
                 var interval = Stopwatch.GetElapsedTime(started).Ticks / 10;
-                await Task.Delay(new TimeSpan(Math.Clamp(interval, MinInterval.Ticks, MaxInterval.Ticks)), deadline.Token);
+                interval = Math.Clamp(interval, MinInterval.Ticks, MaxInterval.Ticks);
+                await Task.Delay(TimeSpan.FromTicks(interval), deadline.Token);
             }
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)

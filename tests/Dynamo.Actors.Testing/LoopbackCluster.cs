@@ -9,8 +9,6 @@ namespace Dynamo.Actors.Testing;
 /// <summary>In-process nodes, each with its own actor system, connected by Akka.Remote over loopback.</summary>
 public sealed class LoopbackCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
-
     // A test node stops like a killed process: immediately, and without notifying its peers.
     private const string NoGracefulShutdown = "akka.coordinated-shutdown.run-by-actor-system-terminate = off\n";
 
@@ -140,21 +138,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await node!.ActorSystem.Terminate();
     }
 
-    public Task UntilRunningNodesAreConnected() => Until(
-        () => _nodes.Values.All(n => n.Ring.Members.All(m => n.View.IsReachable(m.Node) == _nodes.ContainsKey(m.Node))),
-        "exactly the running nodes are reachable");
-
-    /// <summary>Waits for a condition, and fails with its description on timeout.</summary>
-    public static async Task Until(Func<bool> condition, string description)
-    {
-        using var deadline = new CancellationTokenSource(WaitTimeout);
-        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!condition())
-        {
-            if (deadline.IsCancellationRequested) Assert.Fail($"Timed out after {WaitTimeout.TotalSeconds:0} s waiting until {description}.");
-            await poll.WaitForNextTickAsync(CancellationToken.None);
-        }
-    }
+    public Task UntilRunningNodesAreConnected() => Eventually(
+        "exactly the running nodes are reachable",
+        () => _nodes.Values.All(n => n.Ring.Members.All(m => n.View.IsReachable(m.Node) == _nodes.ContainsKey(m.Node))));
 
     public async ValueTask DisposeAsync()
     {

@@ -36,7 +36,7 @@ public sealed class AddressTests
         await cluster.Start(4);
         var origin = new ChangeOrigin(LoopbackCluster.Name(1), "test", default);
         await MembershipTests.Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), origin));
-        await LoopbackCluster.Until(() => cluster[4].View.Rings is { Next: null, Settled.Number: 1 }, "node4 uses the new ring");
+        await Eventually("node4 uses the new ring", () => cluster[4].View.Rings is { Next: null, Settled.Number: 1 });
         await cluster.UntilRunningNodesAreConnected();
         Assert.IsType<Found>(await cluster[4].Execute(Get(Key.Of("b", "k"))));
 

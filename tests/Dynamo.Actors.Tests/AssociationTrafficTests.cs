@@ -28,8 +28,8 @@ public sealed class AssociationTrafficTests
                 nodes.Add(await cluster.Start(number, cluster.StoreOf(number), inner));
             }
 
-            await LoopbackCluster.Until(
-                () => nodes.All(node => cluster.Endpoints.Keys.All(node.View.IsReachable)), "all nodes are reachable");
+            await Eventually(
+                "all nodes are reachable", () => nodes.All(node => cluster.Endpoints.Keys.All(node.View.IsReachable)));
             var all = new PutOptions { W = QuorumSize.All, PW = QuorumSize.All };
             int[] sizes = [100, 60_000, 1_000_000];
             foreach (var size in sizes)

@@ -17,7 +17,7 @@ public sealed class ClockTests
         await cluster.Kill(3);
         cluster.ClockOffset = TimeSpan.FromHours(1);
         await cluster.Start(3);
-        await LoopbackCluster.Until(() => cluster[3].View.Clock.IsWrong && cluster[1].View.Clock.Doubt.Length > 0, "node3 and node1 notice it");
+        await Eventually("node3 and node1 notice it", () => cluster[3].View.Clock.IsWrong && cluster[1].View.Clock.Doubt.Length > 0);
         var rejected = Assert.IsType<NotReady>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));
         Assert.Equal("node3's clock is 60 min ahead of most members'.", rejected.Sentence);
         Assert.Equal(rejected.Sentence, cluster[1].View.Clock.Doubt);
@@ -28,7 +28,7 @@ public sealed class ClockTests
         await cluster.Kill(3);
         cluster.ClockOffset = TimeSpan.Zero;
         await cluster.Start(3);
-        await LoopbackCluster.Until(() => cluster[3].View.Clock.IsTrusted && cluster[1].View.Clock.Doubt.Length == 0, "all agree again");
+        await Eventually("all agree again", () => cluster[3].View.Clock.IsTrusted && cluster[1].View.Clock.Doubt.Length == 0);
         Assert.IsType<Found>(await cluster[3].Execute(new GetRequest(key, GetOptions.None)));
     }
 }

@@ -38,7 +38,7 @@ public sealed class ClusterFailureDetectorTests
         await cluster.StartAll();
         var (akka, third) = (Cluster.Get(cluster[1].ActorSystem), LoopbackCluster.Name(3));
         var address = Address.Parse(cluster[3].Address);
-        await LoopbackCluster.Until(() => akka.FailureDetector.IsMonitoring(address), "node1 monitors node3");
+        await Eventually("node1 monitors node3", () => akka.FailureDetector.IsMonitoring(address));
         // A detector is polled by Akka and by the node, so several polls mean that the verdict has been reported.
         await UntilPolled(20);
 
@@ -49,10 +49,10 @@ public sealed class ClusterFailureDetectorTests
         Assert.IsType<Stored>(await cluster[1].Execute(Requests.Put(Key.Of("b", "k"), "v")));
 
         ManualDetector.StateOf(cluster[1].ActorSystem.EventStream).RequiresHeartbeat = true;
-        await LoopbackCluster.Until(
-            () => !cluster[1].View.IsReachable(third) && cluster[1].View.IsReachable(LoopbackCluster.Name(2)),
-            "node1 marks only the dead node");
-        await LoopbackCluster.Until(() => !cluster[2].View.IsReachable(third), "gossip carries the verdict to node2");
+        await Eventually(
+            "node1 marks only the dead node",
+            () => !cluster[1].View.IsReachable(third) && cluster[1].View.IsReachable(LoopbackCluster.Name(2)));
+        await Eventually("gossip carries the verdict to node2", () => !cluster[2].View.IsReachable(third));
 
         await cluster.Start(3);
         await cluster.UntilRunningNodesAreConnected();
@@ -61,7 +61,7 @@ public sealed class ClusterFailureDetectorTests
         {
             var state = ManualDetector.StateOf(cluster[1].ActorSystem.EventStream);
             var goal = state.Polls + times;
-            return LoopbackCluster.Until(() => state.Polls >= goal, "node1 polls its failure detectors");
+            return Eventually("node1 polls its failure detectors", () => state.Polls >= goal);
         }
     }
 
@@ -77,10 +77,10 @@ public sealed class ClusterFailureDetectorTests
             : options with { ClusterKeyFile = file };
         await cluster.StartAll();
         var (akka, address) = (Cluster.Get(cluster[1].ActorSystem), Address.Parse(cluster[2].Address));
-        await LoopbackCluster.Until(() => akka.FailureDetector.IsMonitoring(address), "node1 monitors node2");
+        await Eventually("node1 monitors node2", () => akka.FailureDetector.IsMonitoring(address));
 
         await File.WriteAllTextAsync(file, "new\n");
-        await LoopbackCluster.Until(() => !cluster[1].View.IsReachable(LoopbackCluster.Name(2)), "node1 marks node2");
+        await Eventually("node1 marks node2", () => !cluster[1].View.IsReachable(LoopbackCluster.Name(2)));
         Assert.True(akka.FailureDetector.IsAvailable(address));
         File.Delete(file);
     }

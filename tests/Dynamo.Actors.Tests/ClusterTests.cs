@@ -67,8 +67,8 @@ public sealed class ClusterTests
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
         Assert.Equal("", await cluster[1].SetProperties("b", BucketProperties.Standard with { AllowMult = false }));
-        await LoopbackCluster.Until(
-            () => new[] { 1, 2, 3 }.All(i => !cluster[i].View.PropertiesOf("b").AllowMult), "every node knows the properties");
+        await Eventually(
+            "every node knows the properties", () => new[] { 1, 2, 3 }.All(i => !cluster[i].View.PropertiesOf("b").AllowMult));
     }
 
     [Fact]
@@ -86,8 +86,8 @@ public sealed class ClusterTests
         cluster.Endpoints = cluster.Endpoints.SetItem(two, LoopbackCluster.FreePorts(two)[two]);
         await cluster.Start(2);
         await cluster.UntilRunningNodesAreConnected();
-        await LoopbackCluster.Until(
-            () => cluster[1].Store.HintCount(two) + cluster[4].Store.HintCount(two) == 0, "the hints are delivered");
+        await Eventually(
+            "the hints are delivered", () => cluster[1].Store.HintCount(two) + cluster[4].Store.HintCount(two) == 0);
         for (var i = 0; i < 32; i++)
             Assert.IsType<Found>(await cluster[2].Execute(Get(Key.Of("b", $"k{i}"))));
     }
@@ -114,9 +114,9 @@ public sealed class ClusterTests
         await using var other = LoopbackCluster.Of(2, "other");
         other.Endpoints = other.Endpoints.SetItem(LoopbackCluster.Name(2), cluster.Endpoints[LoopbackCluster.Name(2)]);
         await other.Start(1);
-        await LoopbackCluster.Until(
-            () => cluster[2].Counters()[CounterNames.InputsRefused] > 2,
-            "the other cluster's pings have been rejected");
+        await Eventually(
+            "the other cluster's pings have been rejected",
+            () => cluster[2].Counters()[CounterNames.InputsRefused] > 2);
         Assert.True(cluster[2].View.IsReachable(LoopbackCluster.Name(1)));
         Assert.False(other[1].View.IsReachable(LoopbackCluster.Name(2)));
     }
@@ -136,8 +136,8 @@ public sealed class ClusterTests
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
-        await LoopbackCluster.Until(
-            () => new[] { 1, 2, 3 }.All(i => Cluster.Get(cluster[i].ActorSystem).State.Members.Count(m => m.Status == MemberStatus.Up) == 3),
-            "all three are up in one cluster");
+        await Eventually(
+            "all three are up in one cluster",
+            () => new[] { 1, 2, 3 }.All(i => Cluster.Get(cluster[i].ActorSystem).State.Members.Count(m => m.Status == MemberStatus.Up) == 3));
     }
 }

@@ -81,8 +81,8 @@ public sealed class HostileSystemTests : IAsyncLifetime
                 using var another = ActorSystem.Create(AkkaSettings.SystemName, ConfigurationFactory.ParseString(DefaultConfig));
                 var target = ((ExtendedActorSystem)another).Provider.ResolveActorRef(victim.Path.ToString());
                 ((IInternalActorRef)target).SendSystemMessage(message);
-                await LoopbackCluster.Until(
-                    () => logLines.Any(static line => line.Contains("serializer with id [22]", StringComparison.Ordinal)), $"{message} to {victim.Path} is rejected");
+                await Eventually(
+                    $"{message} to {victim.Path} is rejected", () => logLines.Any(static line => line.Contains("serializer with id [22]", StringComparison.Ordinal)));
             }
 
         await AssertNodeServes();
@@ -107,7 +107,7 @@ public sealed class HostileSystemTests : IAsyncLifetime
     public async Task Cannot_take_a_node_out_of_Akkas_cluster_by_a_command()
     {
         var cluster = Akka.Cluster.Cluster.Get(Node);
-        await LoopbackCluster.Until(() => cluster.SelfMember.Status == MemberStatus.Up, "the node is in a cluster");
+        await Eventually("the node is in a cluster", () => cluster.SelfMember.Status == MemberStatus.Up);
         var daemon = _attacker.ActorSelection($"{Address}/system/cluster/core/daemon");
         // The command classes are internal to Akka.
         foreach (var command in (string[])["Leave", "Down"])

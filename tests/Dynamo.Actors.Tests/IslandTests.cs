@@ -20,7 +20,7 @@ public sealed class IslandTests
         }
 
         await cluster.UntilRunningNodesAreConnected();
-        await LoopbackCluster.Until(() => AkkaClusterSizes().SequenceEqual([1, 1, 1]), "each node is alone in Akka's cluster");
+        await Eventually("each node is alone in Akka's cluster", () => AkkaClusterSizes().SequenceEqual([1, 1, 1]));
         var all = new PutOptions { W = QuorumSize.All, PW = QuorumSize.All };
         Assert.IsType<Stored>(await cluster[1].Execute(new PutRequest(Key.Of("b", "k"), default, new Value(), all)));
 

@@ -50,18 +50,18 @@ public sealed class LinkedClustersTests
         await AwaitValue(there[1], deleted, "v");
 
         await there.Kill(1);
-        await LoopbackCluster.Until(() => here[1].Link is { Progress.Problem: { Length: > 0 } }, "the link reports a problem");
+        await Eventually("the link reports a problem", () => here[1].Link is { Progress.Problem: { Length: > 0 } });
         Assert.IsType<Stored>(await here[2].Execute(new DeleteRequest(deleted, stored.Context, PutOptions.None, GetOptions.None)));
         Assert.IsType<Stored>(await here[2].Execute(Put(kept, "v")));
-        await LoopbackCluster.Until(() => here[1].Link.Behind + here[2].Link.Behind > TimeSpan.Zero, "replication lag is reported");
+        await Eventually("replication lag is reported", () => here[1].Link.Behind + here[2].Link.Behind > TimeSpan.Zero);
         Assert.Equal(0, here[1].Counters()[CounterNames.Reaped] + here[2].Counters()[CounterNames.Reaped]);
 
         await there.Start(1);
         await AwaitValue(there[1], kept, "v");
-        await LoopbackCluster.Until(
-            () => new[] { here.StoreOf(1), here.StoreOf(2), there.StoreOf(1) }.All(static store => store.Counts() is { Records: 1, Tombstones: 0 }), "all tombstones are reaped");
+        await Eventually(
+            "all tombstones are reaped", () => new[] { here.StoreOf(1), here.StoreOf(2), there.StoreOf(1) }.All(static store => store.Counts() is { Records: 1, Tombstones: 0 }));
         Assert.IsType<NotFound>(await there[1].Execute(Get(deleted)));
-        await LoopbackCluster.Until(() => here[1].Link is { Progress: { Problem: "", Keys: 0 }, Behind.Ticks: 0 }, "the link is healthy");
+        await Eventually("the link is healthy", () => here[1].Link is { Progress: { Problem: "", Keys: 0 }, Behind.Ticks: 0 });
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class LinkedClustersTests
         // A cluster with a different link ID is rejected.
         await Link(there, here, "near", dials: false);
         await Link(here, there, "far", id: Id + 1);
-        await LoopbackCluster.Until(() => there[1].Counters()[CounterNames.InputsRefused] > 0, "the wrong link ID is rejected");
+        await Eventually("the wrong link ID is rejected", () => there[1].Counters()[CounterNames.InputsRefused] > 0);
         Assert.Null(here[1].View.RemoteCluster);
         Assert.Equal("", await here[1].Stage(new MembershipChange.Unlink("far", Origin), force: false));
         Assert.Equal("", (await here[1].Commit(static _ => ""))!.Item2);
@@ -118,13 +118,13 @@ public sealed class LinkedClustersTests
         await using var absent = LoopbackCluster.Of(1, "absent");
         await Task.WhenAll(here.StartAll(), other.StartAll());
         await Link(here, absent, "far");
-        await LoopbackCluster.Until(() => here[1].Link.Progress?.Problem.Contains("refused", StringComparison.OrdinalIgnoreCase) == true, "the connection is refused");
+        await Eventually("the connection is refused", () => here[1].Link.Progress?.Problem.Contains("refused", StringComparison.OrdinalIgnoreCase) == true);
         // A different cluster now listens at that address.
         await other.Kill(1);
         other.Endpoints = absent.Endpoints;
         await other.Start(1);
-        await LoopbackCluster.Until(
-            () => here[1].Link.Progress?.Problem.Contains("The address belongs to the cluster other, which is not the linked one.", StringComparison.Ordinal) == true, "another cluster answers there");
+        await Eventually(
+            "another cluster answers there", () => here[1].Link.Progress?.Problem.Contains("The address belongs to the cluster other, which is not the linked one.", StringComparison.Ordinal) == true);
     }
 
     [Fact]
@@ -165,12 +165,12 @@ public sealed class LinkedClustersTests
 
         Assert.Equal("", await there[1].Stage(new MembershipChange.Unlink("near", Origin), force: false));
         Assert.Equal("", (await there[1].Commit(static _ => ""))!.Item2);
-        await LoopbackCluster.Until(() => there[1].View.Rings!.AnyLink is null, "the link has ended");
+        await Eventually("the link has ended", () => there[1].View.Rings!.AnyLink is null);
         await there.Kill(1);
         await there.Start(1);
         var maker = there[1].ActorSystem.ActorSelection("/user/dynamo/link-maker");
-        await LoopbackCluster.Until(
-            () => maker.Ask<ActorIdentity>(new Identify(0), TimeSpan.FromMinutes(1)).GetAwaiter().GetResult().Subject is null, "the node has seen that it had the link");
+        await Eventually(
+            "the node has seen that it had the link", () => maker.Ask<ActorIdentity>(new Identify(0), TimeSpan.FromMinutes(1)).GetAwaiter().GetResult().Subject is null);
         Assert.Null(there[1].View.Rings!.AnyLink);
 
         static LinkSetting? Setting(string name, LoopbackCluster with) => Configured(
@@ -197,7 +197,7 @@ public sealed class LinkedClustersTests
     {
         await Link(here, there, "far");
         await Link(there, here, "near");
-        await LoopbackCluster.Until(() => here[1].View.RemoteCluster is { Error: null } && there[1].View.RemoteCluster is { Error: null }, "the clusters are connected");
+        await Eventually("the clusters are connected", () => here[1].View.RemoteCluster is { Error: null } && there[1].View.RemoteCluster is { Error: null });
     }
 
     private static async Task Link(LoopbackCluster cluster, LoopbackCluster with, string name, bool dials = true, ulong id = Id, bool force = false)

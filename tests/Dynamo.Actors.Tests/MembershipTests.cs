@@ -24,10 +24,10 @@ public sealed class MembershipTests
         using var stop = new CancellationTokenSource();
         var load = Task.Run(() => Load(cluster, keys, errors, stop.Token));
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4), "all nodes use the ring of four");
+        await Eventually("all nodes use the ring of four", () => IsSettled(cluster, 1, 1, 2, 3, 4));
         Assert.Equal(4, cluster[2].Ring.Share(LoopbackCluster.Name(4)));
         await Commit(cluster[3], new MembershipChange.Leave(LoopbackCluster.Name(2), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 1, 3, 4), "the remaining nodes use the ring without node2");
+        await Eventually("the remaining nodes use the ring without node2", () => IsSettled(cluster, 2, 1, 3, 4));
         await stop.CancelAsync();
         await load;
         Assert.Empty(errors);
@@ -39,7 +39,7 @@ public sealed class MembershipTests
         // The membership history is persisted, so a restarted node uses the same ring.
         await cluster.Kill(4);
         await cluster.Start(4);
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 1, 3, 4), "node4 is back and knows the ring");
+        await Eventually("node4 is back and knows the ring", () => IsSettled(cluster, 2, 1, 3, 4));
         Assert.Equal(cluster[1].Ring.Members.AsEnumerable(), cluster[4].Ring.Members);
     }
 
@@ -52,10 +52,10 @@ public sealed class MembershipTests
         await cluster.Start(5);
         Assert.Equal("", await Stage(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), Origin)));
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(5)), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4, 5), "all nodes use the ring of five");
+        await Eventually("all nodes use the ring of five", () => IsSettled(cluster, 1, 1, 2, 3, 4, 5));
         await cluster.UntilRunningNodesAreConnected();
         await Commit(cluster[4], new MembershipChange.Leave(LoopbackCluster.Name(1), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2, 3, 4, 5), "the remaining nodes use the ring of four");
+        await Eventually("the remaining nodes use the ring of four", () => IsSettled(cluster, 2, 2, 3, 4, 5));
     }
 
     [Theory]
@@ -67,10 +67,10 @@ public sealed class MembershipTests
         await cluster.StartAll();
         await cluster.Start(2);
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(2)), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2), "both use the ring of two");
+        await Eventually("both use the ring of two", () => IsSettled(cluster, 1, 1, 2));
         Assert.IsType<Stored>(await cluster[2].Execute(Put(Key.Of("b", "k"), "text")));
         await Commit(cluster[2], new MembershipChange.Leave(LoopbackCluster.Name(1), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2) && HasDeparted(cluster, 1), "node1 has left");
+        await Eventually("node1 has left", () => IsSettled(cluster, 2, 2) && HasDeparted(cluster, 1));
         await cluster.Kill(1);
 
         if (hasContact) cluster.Contacts = [LoopbackCluster.Name(2)];
@@ -78,12 +78,12 @@ public sealed class MembershipTests
         await Commit(cluster[2], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(3)), Origin));
         if (!hasContact)
         {
-            await LoopbackCluster.Until(() => cluster[2].View.Rings is { Next.Number: 3 }, "node2 waits for node3");
+            await Eventually("node2 waits for node3", () => cluster[2].View.Rings is { Next.Number: 3 });
             Assert.Equal(0, cluster[3].View.Rings!.Settled.Number);
             return;
         }
 
-        await LoopbackCluster.Until(() => IsSettled(cluster, 3, 2, 3), "both use the ring of node2 and node3");
+        await Eventually("both use the ring of node2 and node3", () => IsSettled(cluster, 3, 2, 3));
         Assert.IsType<Found>(await cluster[3].Execute(Get(Key.Of("b", "k"))));
         Assert.True(cluster.StoreOf(3).Counts().Records == 1);
     }
@@ -97,10 +97,10 @@ public sealed class MembershipTests
         await cluster.UntilRunningNodesAreConnected();
         Assert.Equal("", await Stage(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(4), Origin)));
         await Commit(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(5), Origin), force: true);
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3), "the remaining nodes use the ring of three");
-        await LoopbackCluster.Until(() => HasDeparted(cluster, 5), "node5 has heard that it was removed");
+        await Eventually("the remaining nodes use the ring of three", () => IsSettled(cluster, 1, 1, 2, 3));
+        await Eventually("node5 has heard that it was removed", () => HasDeparted(cluster, 5));
         await cluster.Start(4);
-        await LoopbackCluster.Until(() => HasDeparted(cluster, 4), "node4 has heard that it was removed");
+        await Eventually("node4 has heard that it was removed", () => HasDeparted(cluster, 4));
         foreach (var gone in (int[])[4, 5])
         {
             var rejected = Assert.IsType<NotReady>(await cluster[gone].Execute(Get(Key.Of("b", "k"))));
@@ -118,18 +118,18 @@ public sealed class MembershipTests
         await cluster.StartAll();
         var keys = Enumerable.Range(0, 40).Select(static i => Key.Of("b", $"k{i}")).ToList();
         foreach (var key in keys) Assert.IsType<Stored>(await cluster[1].Execute(Put(key, "text")));
-        await LoopbackCluster.Until(() => cluster.StoreOf(4).Counts().Records > 10, "node4 holds its share");
+        await Eventually("node4 holds its share", () => cluster.StoreOf(4).Counts().Records > 10);
         await cluster.Kill(4);
         await cluster.UntilRunningNodesAreConnected();
         await Commit(cluster[1], new MembershipChange.Remove(LoopbackCluster.Name(4), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3), "the remaining nodes use the ring of three");
+        await Eventually("the remaining nodes use the ring of three", () => IsSettled(cluster, 1, 1, 2, 3));
         foreach (var key in keys) Assert.IsType<Stored>(await cluster[1].Execute(new DeleteRequest(key, default, PutOptions.None, GetOptions.None)));
-        await LoopbackCluster.Until(
-            () => ((int[])[1, 2, 3]).All(i => cluster.StoreOf(i).Counts().Records == 0), "all tombstones are gone");
+        await Eventually(
+            "all tombstones are gone", () => ((int[])[1, 2, 3]).All(i => cluster.StoreOf(i).Counts().Records == 0));
 
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), Origin));
         var back = await cluster.Start(4);
-        await LoopbackCluster.Until(() => back.StartsOver.IsCompleted, "node4 asks for an empty store");
+        await Eventually("node4 asks for an empty store", () => back.StartsOver.IsCompleted);
         Assert.Equal(
             "node4 is rejoining the cluster and must first discard its old data.",
             Assert.IsType<NotReady>(await back.Execute(Get(keys[0]))).Sentence);
@@ -138,7 +138,7 @@ public sealed class MembershipTests
         cluster.Wipe(4);
         cluster.StoreOf(4).Enqueue(first, static _ => { });
         await cluster.Start(4);
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 1, 2, 3, 4), "all nodes use the ring of four");
+        await Eventually("all nodes use the ring of four", () => IsSettled(cluster, 2, 1, 2, 3, 4));
         Assert.False(cluster[4].StartsOver.IsCompleted);
         for (var i = 1; i <= 4; i++) Assert.Equal(0, cluster.StoreOf(i).Counts().Records);
         foreach (var key in keys) Assert.IsType<NotFound>(await cluster[4].Execute(Get(key)));
@@ -154,14 +154,14 @@ public sealed class MembershipTests
         var rightful = await cluster.Start(4);
         rightful.AnnounceHttp("http://rightful");
         await Commit(cluster[1], new MembershipChange.Join(new RingMember(LoopbackCluster.Name(4)), Origin));
-        await LoopbackCluster.Until(
-            () => IsSettled(cluster, 1, 1, 2, 3, 4) && cluster[1].HttpUrlOf(LoopbackCluster.Name(4)) == "http://rightful",
-            "all nodes use the ring of four");
+        await Eventually(
+            "all nodes use the ring of four",
+            () => IsSettled(cluster, 1, 1, 2, 3, 4) && cluster[1].HttpUrlOf(LoopbackCluster.Name(4)) == "http://rightful");
         var before = RejectedInputs(cluster[1]);
         using var store = new MemoryEngine();
         var other = await cluster.Start(4, store, LoopbackCluster.FreePorts(LoopbackCluster.Name(4)).Values.Single());
         other.AnnounceHttp("http://other");
-        await LoopbackCluster.Until(() => RejectedInputs(cluster[1]) > before + 3, "the other process was rejected");
+        await Eventually("the other process was rejected", () => RejectedInputs(cluster[1]) > before + 3);
         Assert.Equal("http://rightful", cluster[1].HttpUrlOf(LoopbackCluster.Name(4)));
         Assert.True(cluster[1].View.IsReachable(LoopbackCluster.Name(4)));
         Assert.IsType<NotReady>(await other.Execute(Put(Key.Of("b", "k"), "nobody's")));

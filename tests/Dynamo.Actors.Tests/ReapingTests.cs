@@ -25,16 +25,16 @@ public sealed class ReapingTests
         }
 
         // node4 is down and hints are pending for it, so no tombstone may be reaped, even of keys that it does not own.
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 3).Sum(i => cluster.StoreOf(i).Counts().Tombstones) >= 80, "the tombstones are stored");
+        await Eventually(
+            "the tombstones are stored", () => Enumerable.Range(1, 3).Sum(i => cluster.StoreOf(i).Counts().Tombstones) >= 80);
         Assert.Equal(0, Enumerable.Range(1, 3).Sum(i => cluster[i].Counters()[CounterNames.Reaped]));
         await cluster.Start(4);
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 4).All(i => cluster.StoreOf(i).Counts() is { Tombstones: 0, Records: 0 }),
-            "every store is empty");
+        await Eventually(
+            "every store is empty",
+            () => Enumerable.Range(1, 4).All(i => cluster.StoreOf(i).Counts() is { Tombstones: 0, Records: 0 }));
         // The stores are empty shortly before the reapers learn that the last removal is durable.
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 4).Sum(i => cluster[i].Counters()[CounterNames.Reaped]) >= 40, "the reapers have counted them");
+        await Eventually(
+            "the reapers have counted them", () => Enumerable.Range(1, 4).Sum(i => cluster[i].Counters()[CounterNames.Reaped]) >= 40);
         foreach (var key in keys)
             Assert.Null(Assert.IsType<NotFound>(await cluster[3].Execute(Get(key))).DeletedAt);
         Assert.IsType<Stored>(await cluster[3].Execute(Put(keys[0], "again")));

@@ -27,8 +27,8 @@ public sealed class RepairTests
         await UntilRepaired(cluster[2]);
         AssertOwnersAgree(cluster);
         // The peers start exchanges with node2 too, and the initiator of an exchange counts the repaired keys.
-        await LoopbackCluster.Until(
-            () => Nodes(cluster).Sum(static n => n.RepairProgress().GetAwaiter().GetResult()!.KeysRepaired) >= Keys, "each key was counted");
+        await Eventually(
+            "each key was counted", () => Nodes(cluster).Sum(static n => n.RepairProgress().GetAwaiter().GetResult()!.KeysRepaired) >= Keys);
         Assert.True(Nodes(cluster).Sum(static n => n.Counters()[CounterNames.ExchangeRepairs]) >= Keys);
     }
 
@@ -75,8 +75,8 @@ public sealed class RepairTests
     private static IEnumerable<DynamoSystem> Nodes(LoopbackCluster cluster) =>
         Enumerable.Range(1, cluster.Founding.Members.Length).Select(i => cluster[i]);
 
-    private static Task UntilRepaired(DynamoSystem node) => LoopbackCluster.Until(
-        () => node.RepairProgress().GetAwaiter().GetResult() is { PairsLeft: 0 }, $"{node.Self} has compared everything");
+    private static Task UntilRepaired(DynamoSystem node) => Eventually(
+        $"{node.Self} has compared everything", () => node.RepairProgress().GetAwaiter().GetResult() is { PairsLeft: 0 });
 
     private static void AssertOwnersAgree(LoopbackCluster cluster)
     {

@@ -49,7 +49,7 @@ public sealed class TelemetryTests
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
-        await LoopbackCluster.Until(() => cluster[1].View.SpokenLevel >= SummaryGet.Level, "the level is negotiated");
+        await Eventually("the level is negotiated", () => cluster[1].View.SpokenLevel >= SummaryGet.Level);
         Assert.IsType<Stored>(await cluster[2].Execute(Put(Key.Of("b", "k"), "milk")));
 
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
@@ -82,9 +82,9 @@ public sealed class TelemetryTests
         var watch = Sys(1).ActorOf(Props.Create(() => new Listener(events)));
         Assert.True(Sys(1).EventStream.Subscribe(watch, typeof(LogEvent)));
         await cluster.Kill(3);
-        await LoopbackCluster.Until(() => Has(EventNames.NodeUnreachable), "node1 logs that node3 is unreachable");
+        await Eventually("node1 logs that node3 is unreachable", () => Has(EventNames.NodeUnreachable));
         await cluster.Start(3);
-        await LoopbackCluster.Until(() => Has(EventNames.NodeReachable), "node1 logs that node3 is reachable");
+        await Eventually("node1 logs that node3 is reachable", () => Has(EventNames.NodeReachable));
 
         ActorSystem Sys(int number) => cluster[number].ActorSystem;
 

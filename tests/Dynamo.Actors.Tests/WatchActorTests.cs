@@ -13,10 +13,10 @@ public sealed class WatchActorTests
     {
         await using var cluster = LoopbackCluster.Of(2);
         await cluster.StartAll();
-        await LoopbackCluster.Until(
-            () => cluster[1].View.FormatLevel >= WatchRequest.Level, "the protocol level is agreed");
+        await Eventually(
+            "the protocol level is agreed", () => cluster[1].View.FormatLevel >= WatchRequest.Level);
         Assert.Equal("", await cluster[1].SetProperties("b", new BucketProperties { Watch = true }));
-        await LoopbackCluster.Until(() => cluster[2].View.PropertiesOf("b").Watch, "both nodes have the property");
+        await Eventually("both nodes have the property", () => cluster[2].View.PropertiesOf("b").Watch);
         var request = new WatchRequest("b", default, "", WatchRequest.DefaultWait);
         request = request with { Cursor = Assert.IsType<WatchPage>(await cluster[1].Execute(request)).Cursor };
 
@@ -35,7 +35,7 @@ public sealed class WatchActorTests
         }
 
         Assert.Equal(["after", "before"], keys);
-        await LoopbackCluster.Until(
-            () => cluster[2].Counters()[CounterNames.WatchEvents] >= 2, "the events are counted");
+        await Eventually(
+            "the events are counted", () => cluster[2].Counters()[CounterNames.WatchEvents] >= 2);
     }
 }

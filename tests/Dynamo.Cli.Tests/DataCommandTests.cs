@@ -106,8 +106,8 @@ public sealed class DataCommandTests : IAsyncLifetime
     {
         Assert.Equal(0, (await Run("bucket-type create visitors datatype=hll")).Code);
         Assert.Equal(0, (await Run("bucket-type activate visitors")).Code);
-        while (!_cluster.Nodes.All(
-            static n => n.Port.BucketTypes.GetValueOrDefault("visitors") is { IsActive: true })) await Task.Delay(5);
+        await Eventually("every node has the type", () => _cluster.Nodes.All(
+            static n => n.Port.BucketTypes.GetValueOrDefault("visitors") is { IsActive: true }));
         Assert.Equal((0, "", ""), await Run("set add --type visitors web monday ann bob ann"));
         Assert.Equal((0, "2\n", ""), await Run("set get --type visitors web monday"));
         var rejected = await Run("map update --type visitors web monday vip_flag=on");

@@ -29,16 +29,16 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.Matches(@"fra +│ shop +│ (-|\?|[\d.]+ s( or more)?) +│ \d+ +│ \d+ ", run.Text);
 
         Assert.IsType<Stored>(await _local["node1"].Put("notes", "alice", "milk"));
-        await Until(async () => await _remote["node1"].Get("notes", "alice") is Found);
+        await Eventually(async () => await _remote["node1"].Get("notes", "alice") is Found);
 
         Assert.Equal("The link with fra has paused.\n", (await Run("link", "pause", "fra")).Text);
-        await Until(async () => (await Run("link")).Text is var text && text.Contains("! shop: The link is paused") && text.Contains("! fra: The link is paused"));
+        await Eventually(async () => (await Run("link")).Text is var text && text.Contains("! shop: The link is paused") && text.Contains("! fra: The link is paused"));
         Assert.Equal(1, (await Run("link")).ExitCode);
         Assert.Equal((0, ""), await Run("link", "pause", "fra") is var again ? (again.ExitCode, again.Error) : default);
         Assert.Contains("Replication to fra is delayed. The link is paused", (await Run("status")).Text);
         Assert.IsType<Stored>(await _remote["node1"].Put("notes", "bob", "bread"));
         Assert.Equal("The link with fra has resumed.\n", (await Run("link", "resume", "fra")).Text);
-        await Until(async () => await _local["node1"].Get("notes", "bob") is Found);
+        await Eventually(async () => await _local["node1"].Get("notes", "bob") is Found);
 
         Assert.Equal("The link with fra has ended.\n", (await Run("link", "remove", "fra")).Text);
         Assert.Null(JsonNode.Parse((await Run("link", "--json")).Text)!["link"]);
@@ -108,7 +108,7 @@ public sealed class LinkCommandTests : IAsyncLifetime
         Assert.DoesNotContain(link.Id.ToString("x16"), (await Run("link", "--json")).Text + Encoding.UTF8.GetString(await Page("/admin/cluster")) + Encoding.UTF8.GetString(await Page("/admin/link")));
         await _remote.DisposeAsync();
         ToolRun run = null!;
-        await Until(async () => (run = await Run("link")).ExitCode == 1);
+        await Eventually(async () => (run = await Run("link")).ExitCode == 1);
         Assert.Contains("If fra is permanently lost, run 'dynamo link remove fra'.", run.Text);
         Assert.Contains("! fra could not be queried: No node responded at ", run.Text);
         run = await Run("link", "remove", "fra");
@@ -159,12 +159,6 @@ public sealed class LinkCommandTests : IAsyncLifetime
 
     private static Task<EmbeddedCluster> Start(string name, int partitions) =>
         EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 2, Partitions = partitions, HttpPort = 0, ClusterName = name });
-
-    private static async Task Until(Func<Task<bool>> condition)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!await condition()) await Task.Delay(20, limit.Token);
-    }
 
     private Task<ToolRun> Run(params string[] args) => ToolRun.Of([.. args, "--url", _local["node1"].Url]);
 

@@ -42,8 +42,8 @@ public sealed class ApplicationTests(ThreeNodes nodes) : IClassFixture<ThreeNode
         // Members of one cluster, one with and one without the client.
         await Cluster.Get(before).JoinAsync(Cluster.Get(before).SelfAddress);
         await Cluster.Get(after).JoinAsync(Cluster.Get(before).SelfAddress);
-        await LoopbackCluster.Until(
-            () => Cluster.Get(before).State.Members.Count(static m => m.Status == MemberStatus.Up) == 2, "both are members");
+        await Eventually(
+            "both are members", () => Cluster.Get(before).State.Members.Count(static m => m.Status == MemberStatus.Up) == 2);
         var remote = await after.ActorSelection($"{Cluster.Get(before).SelfAddress}/user/cart").ResolveOne(TestTimeout);
         Assert.Equal(new Order("milk", 1), await remote.Ask<Order>("what is in it?", TestTimeout));
 

@@ -31,12 +31,12 @@ public sealed class ChangedRingTests
         await Put(client, "old");
         await cluster.Start(4);
         await Commit(cluster[1], new Join(new RingMember(LoopbackCluster.Name(4)), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 1, 1, 2, 3, 4), "all nodes use the four-node ring");
-        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 1, 2, 3, 4), "each put goes to the owner in the four-node ring");
+        await Eventually("all nodes use the four-node ring", () => IsSettled(cluster, 1, 1, 2, 3, 4));
+        await Eventually("each put goes to the owner in the four-node ring", () => GoesToOwners(cluster, client, 1, 2, 3, 4));
 
         await Commit(cluster[2], new Leave(LoopbackCluster.Name(1), Origin));
-        await LoopbackCluster.Until(() => IsSettled(cluster, 2, 2, 3, 4), "the remaining nodes use the three-node ring");
-        await LoopbackCluster.Until(() => GoesToOwners(cluster, client, 2, 3, 4), "each put goes to the owner in the ring without node1");
+        await Eventually("the remaining nodes use the three-node ring", () => IsSettled(cluster, 2, 2, 3, 4));
+        await Eventually("each put goes to the owner in the ring without node1", () => GoesToOwners(cluster, client, 2, 3, 4));
         await cluster.Kill(1);
         await Put(client, "new");
         for (var i = 0; i < Keys; i++) Assert.NotEmpty((await client.Get("b", $"k{i}")).Siblings);

@@ -22,7 +22,7 @@ public sealed class ClientShutdownTests(ThreeNodes nodes) : IClassFixture<ThreeN
         await client.DisposeAsync();
         await Task.WhenAll(late);
         Assert.IsType<NotReady>((await client.Get("b", "k")).Outcome);
-        await LoopbackCluster.Until(() => lost.Any(static l => l.Message is ClientConnectionClosed), "The connection-closed message is suppressed.");
+        await Eventually("The connection-closed message is suppressed.", () => lost.Any(static l => l.Message is ClientConnectionClosed));
         Assert.DoesNotContain(lost, static l => l is DeadLetter);
     }
 
@@ -43,9 +43,9 @@ public sealed class ClientShutdownTests(ThreeNodes nodes) : IClassFixture<ThreeN
         // Every read fails at its timeout, so the timeout only sets how often the message is checked.
         var options = new GetOptions { Timeout = TimeSpan.FromSeconds(1) };
         var message = "";
-        await LoopbackCluster.Until(
-            () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k", options)).Result.Message).Contains("second", StringComparison.Ordinal),
-            "the other cluster is named");
+        await Eventually(
+            "the other cluster is named",
+            () => (message = Assert.ThrowsAsync<DynamoException>(() => client.Read<string>("b", "k", options)).Result.Message).Contains("second", StringComparison.Ordinal));
         Assert.Contains("No node of cluster first", message, StringComparison.Ordinal);
         Assert.Contains("restart the application", message, StringComparison.Ordinal);
     }

@@ -63,15 +63,15 @@ public sealed class ClientTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         Key[] keys = [.. Enumerable.Range(0, 60).Select(static i => Key.Of("straight", $"k{i}"))];
         long[] owned = [.. Each(node => keys.Count(k => ring.OwnerOf(ring.PartitionOf(k)) == node))];
         // At first the contact coordinates requests for nodes that have not responded yet.
-        await LoopbackCluster.Until(
+        await Eventually(
+            "each owner coordinates the puts of its keys",
             () =>
             {
                 long[] before = [.. Each(Puts)];
                 // Sequentially, because under concurrency some requests go to a less loaded owner.
                 foreach (var key in keys) client.Put(key, new Value()).GetAwaiter().GetResult();
                 return Each(Puts).Zip(before, static (now, then) => now - then).SequenceEqual(owned);
-            },
-            "each owner coordinates the puts of its keys");
+            });
 
         IEnumerable<long> Each(Func<NodeId, long> count) => ring.Nodes.ToArray().Select(count);
         long Puts(NodeId node) => nodes.Cluster[node.Name[^1] - '0'].Counters()[CounterNames.NodePuts];

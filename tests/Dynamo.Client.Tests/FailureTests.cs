@@ -38,10 +38,10 @@ public sealed class FailureTests : IAsyncLifetime
         Assert.All(blind, static w => Assert.IsType<Stored>(w.Outcome));
 
         await _nodes.Cluster.Start(2);
-        await LoopbackCluster.Until(
+        await Eventually(
+            "the client sends requests to the restarted node",
             () => keys.All(k => client.Get("kill", k).Result.IsSuccess)
-                && _nodes.Cluster[2].Counters()[CounterNames.NodeGets] > 0,
-            "the client sends requests to the restarted node");
+                && _nodes.Cluster[2].Counters()[CounterNames.NodeGets] > 0);
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class FailureTests : IAsyncLifetime
         Assert.Equal(new TimedOut(QuorumKind.R, 2, 0), get.Outcome);
 
         await _nodes.Cluster.StartAll();
-        await LoopbackCluster.Until(() => client.Get("all", "k").Result.IsSuccess, "the client reconnects");
+        await Eventually("the client reconnects", () => client.Get("all", "k").Result.IsSuccess);
         Assert.Equal("before", (await client.Get("all", "k")).Text);
     }
 }

@@ -67,7 +67,7 @@ public sealed class FallbackTests
         Assert.IsType<Stored>((await client.Put("places", "k", "there"u8.ToArray())).Outcome);
         Assert.Equal("there", (await client.Get("places", "k")).Text);
         await primary.Start(1);
-        await LoopbackCluster.Until(() => client.Get("places", "k").Result.Text == "here", "the client uses the primary cluster again");
+        await Eventually("the client uses the primary cluster again", () => client.Get("places", "k").Result.Text == "here");
     }
 
     private static string ContactOf(LoopbackCluster cluster) => $"{cluster.Endpoints[LoopbackCluster.Name(1)].Host}:{cluster.Endpoints[LoopbackCluster.Name(1)].Port}";

@@ -57,8 +57,8 @@ public sealed class OwnersGetTests : IAsyncLifetime
     public async Task A_last_write_wins_bucket_with_two_owners_returns_the_latest_value()
     {
         Assert.Equal("", await _nodes.Cluster[1].SetProperties("lww", new BucketProperties { NVal = 2, AllowMult = false }));
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].View.PropertiesOf("lww").NVal == 2), "all know the properties");
+        await Eventually(
+            "all know the properties", () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].View.PropertiesOf("lww").NVal == 2));
         await using var client = await Client();
         // The first get tells the client how many owners the bucket has.
         await client.Get("lww", "k");
@@ -81,18 +81,18 @@ public sealed class OwnersGetTests : IAsyncLifetime
         var key = Key.Of("b", "stale");
         var partition = _nodes.Cluster.Founding.ToRing().PartitionOf(key);
         var first = await client.Put(key, new Value { Body = "old"u8.ToArray() });
-        await LoopbackCluster.Until(() => Enumerable.Range(1, 3).All(i => Held(i) is not null), "all owners hold the first value");
+        await Eventually("all owners hold the first value", () => Enumerable.Range(1, 3).All(i => Held(i) is not null));
         var old = Held(3)!;
         await client.Put(key, new Value { Body = "new"u8.ToArray() }, first.Context);
-        await LoopbackCluster.Until(() => Enumerable.Range(1, 3).All(i => !Held(i)!.Record.Equals(old.Record)), "all owners hold the second");
+        await Eventually("all owners hold the second", () => Enumerable.Range(1, 3).All(i => !Held(i)!.Record.Equals(old.Record)));
         _nodes.Cluster.StoreOf(3).Enqueue([new StoreChange.PutRecord(partition, key, old)], static _ => { });
-        await LoopbackCluster.Until(
+        await Eventually(
+            "the third owner is repaired",
             () =>
             {
                 Assert.Equal("new", client.Get(key).Result.Text);
                 return Held(3)!.Record.Equals(Held(1)!.Record);
-            },
-            "the third owner is repaired");
+            });
 
         StoredRecord? Held(int node) => _nodes.Cluster.StoreOf(node).Read(partition, key).Stored;
     }
@@ -116,14 +116,14 @@ public sealed class OwnersGetTests : IAsyncLifetime
         for (var round = 0; round < 5; round++)
             foreach (var read in await Task.WhenAll(keys.Select(k => client.Get("b", k)))) Assert.Equal("value", read.Text);
         await _nodes.Cluster.Start(2);
-        await LoopbackCluster.Until(
+        await Eventually(
+            "no node coordinates gets any more",
             () =>
             {
                 var before = Coordinated();
                 foreach (var key in keys) Assert.Equal("value", client.Get("b", key).Result.Text);
                 return Coordinated() == before;
-            },
-            "no node coordinates gets any more");
+            });
     }
 
     [Fact]
@@ -150,13 +150,13 @@ public sealed class OwnersGetTests : IAsyncLifetime
         while (!Enumerable.Range(1, 4).All(i => cluster[i].View.Rings is { Next: null, Settled.Number: 1 }));
 
         // A node reports that the client's ring is stale, so the client fetches the new ring and uses it.
-        await LoopbackCluster.Until(
+        await Eventually(
+            "the new owner responds to the client directly",
             () =>
             {
                 PutAndGet().GetAwaiter().GetResult();
                 return OwnerGets(cluster[4]) > 0;
-            },
-            "the new owner responds to the client directly");
+            });
         await system.Terminate();
 
         async Task PutAndGet()
@@ -195,8 +195,8 @@ public sealed class OwnersGetTests : IAsyncLifetime
     }
 
     // Two owners acknowledge a put. Wait for the third, so that all replicas agree.
-    private Task WaitUntilIdle() => LoopbackCluster.Until(
-        () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].RequestsInFlight == 0), "no node has a request in flight");
+    private Task WaitUntilIdle() => Eventually(
+        "no node has a request in flight", () => Enumerable.Range(1, 3).All(i => _nodes.Cluster[i].RequestsInFlight == 0));
 
     private long Coordinated() => Enumerable.Range(1, 3).Sum(i => _nodes.Cluster[i].Counters()[CounterNames.NodeGets]);
 

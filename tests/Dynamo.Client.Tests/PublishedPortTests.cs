@@ -18,7 +18,8 @@ public sealed class PublishedPortTests
     // The node's advertised address is unreachable from outside.
     private const string Published = "127.0.0.2", Inner = "127.0.0.3", Advertised = "127.0.0.4";
 
-    [Fact]
+    // Only Linux routes all of 127.0.0.0/8 without configuration.
+    [LinuxFact]
     public async Task The_client_connects_soon_after_a_node_starts_or_restarts()
     {
         var self = LoopbackCluster.Name(1);

@@ -93,7 +93,7 @@ public sealed class SocketTransportTests : IAsyncLifetime
             start(run);
         };
         for (var i = 0; i < 3; i++) await transport.Associate(address);
-        await LoopbackCluster.Until(() => Volatile.Read(ref left) <= 0, "three thread starts have failed");
+        await Eventually("three thread starts have failed", () => Volatile.Read(ref left) <= 0);
         var handle = await transport.Associate(address);
         Assert.True(handle.Write(ByteString.CopyFromUtf8("x")));
         Assert.NotNull(await inbound.Task.WaitAsync(TestTimeout));

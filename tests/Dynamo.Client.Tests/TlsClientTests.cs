@@ -72,10 +72,10 @@ public sealed class TlsClientTests : IAsyncLifetime
     {
         await using var client = Client(DynamoClient.TlsConfig(Certificate, "a\"b\\c${d}", verifyDialled: true), useClusterClient: false, seconds: 1);
         // A timeout alone proves nothing, so wait until the rejection names the handshake.
-        await LoopbackCluster.Until(
+        await Eventually(
+            "the client reports the failed handshake",
             () => Assert.IsType<NotReady>(client.Put("b", "verified", "milk"u8.ToArray()).Result.Outcome).Message
-                .Contains("TLS handshake failed", StringComparison.Ordinal),
-            "the client reports the failed handshake");
+                .Contains("TLS handshake failed", StringComparison.Ordinal));
     }
 
     private DynamoClient Client(Config tls, bool useClusterClient, int seconds = 5)

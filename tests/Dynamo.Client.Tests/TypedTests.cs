@@ -34,10 +34,10 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         var options = new DynamoClientOptions { Contacts = [nodes.Contact(1)], CoordinateGets = coordinateGets };
         await using var client = DynamoClient.Start(nodes.CreateClientSystem(), options);
         var (key, ttl) = ($"{coordinateGets}", new PutOptions { Ttl = TimeSpan.FromHours(1), W = QuorumSize.All });
-        await LoopbackCluster.Until(
-            () => client.Put("expiring", key, "1"u8.ToArray(), options: ttl).Result.IsSuccess, "TTLs are supported");
-        await LoopbackCluster.Until(
-            () => client.ReadEntryAsync<int>("expiring", key).Result.ExpiresAt is not null, "the expiry is read");
+        await Eventually(
+            "TTLs are supported", () => client.Put("expiring", key, "1"u8.ToArray(), options: ttl).Result.IsSuccess);
+        await Eventually(
+            "the expiry is read", () => client.ReadEntryAsync<int>("expiring", key).Result.ExpiresAt is not null);
         // The first release cannot decode an expiry time, and sends the same request as this get.
         Assert.Equal(0, (await client.Get("expiring", key)).Siblings[0].ExpiresAt);
     }
@@ -47,8 +47,8 @@ public sealed class TypedTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
     {
         foreach (var name in (string[])[TypedBucket.OfType("shop"), TypedBucket.ActivationOf("shop")])
             Assert.Equal("", await nodes.Cluster[2].SetProperties(name, BucketProperties.Standard));
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 3).All(i => nodes.Cluster[i].View.BucketTypes.GetValueOrDefault("shop") is { IsActive: true }), "all know the type");
+        await Eventually(
+            "all know the type", () => Enumerable.Range(1, 3).All(i => nodes.Cluster[i].View.BucketTypes.GetValueOrDefault("shop") is { IsActive: true }));
         await using var client = DynamoClient.Start(
             nodes.CreateClientSystem(),
             new DynamoClientOptions { Contacts = [nodes.Contact(1)] }.Merge<Basket>("shop", "baskets", static (a, b) => a.Union(b)));

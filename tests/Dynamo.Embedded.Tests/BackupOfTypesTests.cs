@@ -36,8 +36,8 @@ public class BackupOfTypesTests
             {
                 Assert.Equal("", await member.Port.Backup(Path.Combine(saved, member.Name.Name), null));
                 var port = member.Port;
-                await EmbeddedClusterTests.Until(() =>
-                    Task.FromResult(port.LastBackup is { IsRunning: false, Error: "" }));
+                await Eventually(() =>
+                    port.LastBackup is { IsRunning: false, Error: "" });
             }
         }
 

@@ -39,15 +39,15 @@ public class BackupTests
         await cluster.WhenConnected(cancel.Token);
         using var stopLoad = new CancellationTokenSource();
         var load = Enumerable.Range(0, 6).Select(client => Load(cluster, client, stopLoad.Token)).ToArray();
-        await Until(() => Interlocked.Read(ref _writes) > 1500, cancel.Token);
+        await Eventually(() => Interlocked.Read(ref _writes) > 1500);
 
         // Throttled so that it is still running when the second backup is requested.
         Assert.Equal("", await cluster["node2"].Port.Backup(backup, 200_000));
         Assert.StartsWith("A backup to", await cluster["node2"].Port.Backup(backup + "2", null), StringComparison.Ordinal);
-        await Until(() => cluster["node2"].Port.LastBackup is { IsRunning: false }, cancel.Token);
+        await Eventually(() => cluster["node2"].Port.LastBackup is { IsRunning: false });
         Assert.Equal("", cluster["node2"].Port.LastBackup!.Error);
         var (atBackup, deletedBefore) = (Interlocked.Read(ref _writes), Interlocked.Read(ref _deletes));
-        await Until(() => _writes > atBackup + 1500 && _deletes > deletedBefore + 100 && Reaped(cluster) > 100, cancel.Token);
+        await Eventually(() => _writes > atBackup + 1500 && _deletes > deletedBefore + 100 && Reaped(cluster) > 100);
 
         cluster.Kill("node2");
         Directory.Delete(Path.Combine(data, "node2"), recursive: true);
@@ -62,7 +62,7 @@ public class BackupTests
         await Task.WhenAll(load);
         await cluster.Repair(cancel.Token);
 
-        await Until(() => !Directory.Exists(Path.Combine(data, "node2", "restored")), cancel.Token);
+        await Eventually(() => !Directory.Exists(Path.Combine(data, "node2", "restored")));
         await Compare(cluster);
         Assert.True(_last.Values.Count(static value => value is null) > 20 && _last.Values.Count(static value => value is not null) > 20);
     }
@@ -81,7 +81,7 @@ public class BackupTests
             foreach (var node in cluster.Nodes)
             {
                 Assert.Equal("", await node.Port.Backup(Path.Combine(saved, node.Name.Name), null));
-                await Until(() => node.Port.LastBackup is { IsRunning: false, Error: "" }, cancel.Token);
+                await Eventually(() => node.Port.LastBackup is { IsRunning: false, Error: "" });
             }
         }
 
@@ -104,7 +104,7 @@ public class BackupTests
         await using (var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 2, DataFolder = data }))
         {
             Assert.Equal("", await cluster["node1"].Port.Backup(backup, 1 << 20));
-            await Until(() => cluster["node1"].Port.LastBackup is { IsRunning: false, Error: "" }, cancel.Token);
+            await Eventually(() => cluster["node1"].Port.LastBackup is { IsRunning: false, Error: "" });
             Assert.EndsWith("is not empty.", await cluster["node1"].Port.Backup(backup, null), StringComparison.Ordinal);
         }
 
@@ -189,9 +189,4 @@ public class BackupTests
 
     private static string Text(Outcome outcome) =>
         Encoding.UTF8.GetString(Assert.Single(Assert.IsType<Found>(outcome).Siblings).Value!.Body.Span);
-
-    private static async Task Until(Func<bool> condition, CancellationToken cancel)
-    {
-        while (!condition()) await Task.Delay(20, cancel);
-    }
 }

@@ -9,7 +9,7 @@ namespace Dynamo.Embedded.Tests;
 [Trait("Speed", "Slow")]
 public class ChangingClusterTests(ITestOutputHelper output)
 {
-    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     private static readonly EmbeddedOptions Small =
         new() { Nodes = 3, Partitions = 16, Settings = TestSettings.FastBackgroundWork };
@@ -23,12 +23,12 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await using var load = new HttpLoad("load", 200, [.. cluster.Nodes.Select(static n => n.Url)]);
         EmbeddedMember[] first = [.. cluster.Nodes];
         load.Start(workers: 6);
-        await Until(() => load.KeysWritten > 150);
+        await Eventually(() => load.KeysWritten > 150);
 
         await cluster.Join("node4");
         await cluster.Join("node5");
         // Two commits produce two successive rings. The joining node is killed during the first transition.
-        await Until(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
+        await Eventually(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
         cluster.Kill("node4");
         await KillUnderLoadTests.Requests(first, 300);
         Assert.NotNull((await Status(cluster, "node1")).Next);
@@ -54,7 +54,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         cluster.Kill("node5");
         cluster.Restart("node5");
         await cluster.WhenConnected(Deadline);
-        await Until(async () => (await Status(cluster, "node5")) is { Next: null, Commits: 3 });
+        await Eventually(async () => (await Status(cluster, "node5")) is { Next: null, Commits: 3 });
         await AssertComplete(cluster, load, staying);
     }
 
@@ -91,11 +91,11 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await cluster.WhenSettled(Deadline);
         AssertShares(cluster, "node1", "node2", "node3", "node4", "node5");
         cluster.Kill("node5");
-        await Until(() => !cluster["node1"].CanReach(new NodeId("node5")));
+        await Eventually(() => !cluster["node1"].CanReach(new NodeId("node5")));
         await cluster.Replace("node5", "spare");
         await cluster.WhenSettled(Deadline);
         cluster.Kill("node4");
-        await Until(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
+        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
         await cluster.Remove("node4");
         await cluster.SetWeight("node1", 1);
         await cluster.WhenSettled(Deadline);
@@ -113,9 +113,9 @@ public class ChangingClusterTests(ITestOutputHelper output)
         cluster.Partition(["node4"], ["node1", "node2", "node3"]);
         for (var i = 0; i < 500; i++)
             Assert.IsType<Stored>(await cluster["node4"].Put("b", $"key{i}", "v", options: new PutOptions { W = QuorumSize.One }));
-        await Until(() => !cluster["node1"].CanReach(new NodeId("node4")));
+        await Eventually(() => !cluster["node1"].CanReach(new NodeId("node4")));
         cluster.Heal();
-        await Until(() => cluster["node1"].CanReach(new NodeId("node4")));
+        await Eventually(() => cluster["node1"].CanReach(new NodeId("node4")));
         await cluster.Replace("node4", "node5");
         await cluster.WhenSettled(Deadline);
         cluster.Kill("node4");
@@ -174,7 +174,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         await cluster.Remove("node1", force: true);
         await cluster.WhenSettled(Deadline);
         const string Gone = "node1 is no longer a member of the cluster: it was removed.";
-        await Until(async () => (await cluster["node1"].Port.Status()).Absence == Gone);
+        await Eventually(async () => (await cluster["node1"].Port.Status()).Absence == Gone);
         Assert.Equal(Gone, Assert.IsType<NotReady>(await cluster["node1"].Put("b", "k", "v")).Sentence);
         await cluster.Join("node5");
         await cluster.WhenSettled(Deadline);
@@ -195,7 +195,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
         plan = (await one.Plan()).Value!;
         await two.Stage(Join("node6"), false);
         Assert.NotNull((await two.Commit(null)).Value);
-        await Until(async () => (await Status(cluster, "node1")).Commits == 1);
+        await Eventually(async () => (await Status(cluster, "node1")).Commits == 1);
         var stale = await one.Commit(PlanMark.Of(plan));
         Assert.Equal((null, true), (stale.Value, stale.IsReady));
         Assert.Contains("review a new plan", stale.Sentence);
@@ -241,7 +241,7 @@ public class ChangingClusterTests(ITestOutputHelper output)
                 var isOwner = owners.Contains(node.Name);
                 if (isOwner) compared++;
                 // An owner outside the write quorum may still be writing, and a former owner may still be deleting.
-                await Until(async () => await load.ReadLocal(node.Url, key) is var held
+                await Eventually(async () => await load.ReadLocal(node.Url, key) is var held
                     && (isOwner ? held.DefaultIfEmpty().Max() >= load.Acknowledged(key) : held.Length == 0));
             }
         }
@@ -262,13 +262,6 @@ public class ChangingClusterTests(ITestOutputHelper output)
                 Assert.InRange(ring.Share(member.Node), (int)Math.Floor(share), (int)Math.Ceiling(share));
             }
         }
-    }
-
-    private static Task Until(Func<bool> condition) => Until(() => Task.FromResult(condition()));
-
-    private static async Task Until(Func<Task<bool>> condition)
-    {
-        while (!await condition()) await Task.Delay(10, Deadline);
     }
 
     private void Report(LoadPhase phase)

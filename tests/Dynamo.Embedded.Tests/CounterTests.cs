@@ -6,7 +6,7 @@ namespace Dynamo.Embedded.Tests;
 /// <summary>Counters with on-disk storage and HTTP, during partitions and node failures.</summary>
 public class CounterTests(ITestOutputHelper output)
 {
-    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     [Fact]
     public async Task Increments_on_both_sides_of_a_partition_converge_to_their_sum()
@@ -24,7 +24,7 @@ public class CounterTests(ITestOutputHelper output)
         cluster.Heal();
         using var http = new HttpClient();
         foreach (var node in cluster.Nodes)
-            await EmbeddedClusterTests.Until(async () =>
+            await Eventually(async () =>
                 await http.GetStringAsync(new Uri($"{node.Url}/buckets/visits/counters/home"), Deadline) == "95");
     }
 
@@ -58,7 +58,7 @@ public class CounterTests(ITestOutputHelper output)
 
         await Task.WhenAll(work);
         await cluster.WhenConnected();
-        await EmbeddedClusterTests.Until(async () =>
+        await Eventually(async () =>
         {
             var hints = 0L;
             foreach (var node in cluster.Nodes) hints += (await node.Port.Status()).Hints.Values.Sum();
@@ -71,6 +71,6 @@ public class CounterTests(ITestOutputHelper output)
         Assert.True(acknowledged > workers * each / 2, $"only {acknowledged} were acknowledged");
 
         Task Passed(long count) =>
-            EmbeddedClusterTests.Until(() => Task.FromResult(Interlocked.Read(ref done) >= count || work.All(static w => w.IsCompleted)));
+            Eventually(() => Interlocked.Read(ref done) >= count || work.All(static w => w.IsCompleted));
     }
 }

@@ -38,7 +38,7 @@ public class DataTypeTests
             left, new DataUpdate(DataKind.Set).Remove(Items, "milk"u8).Remove(Items, "bread"u8), seen);
         cluster.Heal();
         // Only node1 has acknowledged the removal.
-        foreach (var node in (Http.INodePort[])[left, right]) await EmbeddedClusterTests.Until(async () => await Elements(node) == "milk");
+        foreach (var node in (Http.INodePort[])[left, right]) await Eventually(async () => await Elements(node) == "milk");
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public class DataTypeTests
             node, new DataUpdate(DataKind.Map).Remove(home).Switch(Root.Field(DataKind.Flag, "vip"u8), false));
         await Update(cluster["node2"].Port, new DataUpdate(DataKind.Map).Assign(city, "Bergen"u8));
         cluster.Heal();
-        await EmbeddedClusterTests.Until(async () =>
+        await Eventually(async () =>
             (await Map(node))[DataKind.Map, "home"u8] is { Fields: [{ Value: var left }] }
                 && Text(left.Bytes) == "Bergen");
         Assert.False((await Map(node))[DataKind.Flag, "vip"u8]!.IsOn);
@@ -85,7 +85,7 @@ public class DataTypeTests
         cluster.Partition(nonOwners, owners);
         await UpdateInMinority(cluster[nonOwners[0]].Port, new DataUpdate(DataKind.Map).Remove(home), seen);
         cluster.Heal();
-        await EmbeddedClusterTests.Until(async () =>
+        await Eventually(async () =>
             (await Map(cluster["node1"].Port)).Fields is [{ Kind: DataKind.Register }]);
     }
 
@@ -95,14 +95,14 @@ public class DataTypeTests
         await using var cluster = EmbeddedCluster.Start(3);
         var (left, right) = (cluster["node1"].Port, cluster["node2"].Port);
         await Update(right, new DataUpdate(DataKind.Set).Add(Items, "milk"u8).Add(Items, "bread"u8));
-        await EmbeddedClusterTests.Until(async () => await Elements(left) == "bread milk");
+        await Eventually(async () => await Elements(left) == "bread milk");
         cluster.Partition(["node1"], ["node2", "node3"]);
         await UpdateInMinority(left, new DataUpdate(DataKind.Set).Add(Items, "milk"u8));
         var seen = ((Found)await left.Execute(new GetRequest(Cart, new GetOptions { R = QuorumSize.One }))).Context;
         await Update(right, new DataUpdate(DataKind.Set).Remove(Items, "milk"u8), seen);
         Assert.Equal("bread", await Elements(right));
         cluster.Heal();
-        await EmbeddedClusterTests.Until(async () => await Elements(left) == "bread");
+        await Eventually(async () => await Elements(left) == "bread");
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public class EmbeddedClusterTests
         Assert.IsType<Stored>(await cluster["node1"].Put("carts", "alice", "milk+eggs", context, w1));
 
         cluster.Heal();
-        await Until(async () => Texts(await cluster["node3"].Get("carts", "alice")) is ["milk+bread", "milk+eggs"]);
+        await Eventually(async () => Texts(await cluster["node3"].Get("carts", "alice")) is ["milk+bread", "milk+eggs"]);
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public class EmbeddedClusterTests
         var brief = new PutOptions { Ttl = TimeSpan.FromMilliseconds(200) };
         Assert.IsType<Stored>(await cluster["node1"].Put("sessions", "4711", "signed in", options: brief));
         Assert.IsType<Stored>(await cluster["node1"].Put("sessions", "4712", "signed in", options: new PutOptions { Ttl = TimeSpan.FromHours(1) }));
-        await Until(async () => await cluster["node3"].Get("sessions", "4711") is NotFound);
+        await Eventually(async () => await cluster["node3"].Get("sessions", "4711") is NotFound);
         Assert.Equal(["signed in"], Texts(await cluster["node3"].Get("sessions", "4712")));
     }
 
@@ -74,7 +74,7 @@ public class EmbeddedClusterTests
 
         cluster.Restart("node2");
         await cluster.WhenConnected(Deadline);
-        await Until(async () =>
+        await Eventually(async () =>
         {
             foreach (var node in alive)
                 if (!(await node.Port.Status()).Hints.IsEmpty) return false;
@@ -121,10 +121,10 @@ public class EmbeddedClusterTests
         using var folder = new TempFolder();
         await using var cluster = EmbeddedCluster.Start(new EmbeddedOptions { Nodes = 3, DataFolder = folder.Path });
         Assert.Equal("", await cluster["node2"].Port.SetProperties("b", new BucketProperties { NVal = 2 }));
-        await Until(() => Task.FromResult(cluster.Nodes.All(n => n.Port.Properties("b").NVal == 2)));
+        await Eventually(() => cluster.Nodes.All(n => n.Port.Properties("b").NVal == 2));
         foreach (var node in cluster.Nodes) cluster.Kill(node.Name.Name);
         foreach (var node in cluster.Nodes) cluster.Restart(node.Name.Name);
-        await Until(() => Task.FromResult(cluster.Nodes.All(n => n.Port.Properties("b").NVal == 2)));
+        await Eventually(() => cluster.Nodes.All(n => n.Port.Properties("b").NVal == 2));
     }
 
     [Theory]
@@ -182,12 +182,6 @@ public class EmbeddedClusterTests
             await Task.WhenAll(await requests).WaitAsync(Deadline);
             cluster.Restart("node1");
         }
-    }
-
-    internal static async Task Until(Func<Task<bool>> condition)
-    {
-        var deadline = Deadline;
-        while (!await condition()) await Task.Delay(20, deadline);
     }
 
     internal static string[] Texts(Outcome outcome) => outcome is Found found

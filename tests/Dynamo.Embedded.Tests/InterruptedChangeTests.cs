@@ -37,7 +37,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await Fill(idle);
         await using var load = new HttpLoad("load", 100, alive, "r=2&w=2");
         load.Start(workers: 6);
-        await Until(() => load.KeysWritten >= 90);
+        await Eventually(() => load.KeysWritten >= 90);
         AssertClean(load.Switch("the joiner is killed twice"));
 
         var join = await _admin.Change(alive[0], ("join", """{"node":"node4"}"""));
@@ -73,7 +73,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await using var cluster = await EmbeddedCluster.StartAsync(Options(3));
         await using var load = new HttpLoad("load", 200, [.. cluster.Nodes.Select(static n => n.Url)], "r=2&w=2");
         load.Start(workers: 8);
-        await Until(() => load.KeysWritten >= 180);
+        await Eventually(() => load.KeysWritten >= 180);
 
         // The join is staged but not committed, so the membership is unchanged.
         Assert.Equal(System.Net.HttpStatusCode.Accepted, (await _admin.Stage(cluster["node1"].Url, "join", """{"node":"node4"}""")).Status);
@@ -103,7 +103,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         await Fill(before);
         cluster.Kill("node4");
         EmbeddedMember[] living = [.. cluster.Nodes.Where(static n => n.IsUp)];
-        await Until(() => living.All(static n => !n.CanReach(new NodeId("node4"))));
+        await Eventually(() => living.All(static n => !n.CanReach(new NodeId("node4"))));
         // These writes leave hints for a node that never returns.
         await using var meanwhile = new HttpLoad("meanwhile", 200, [.. living.Select(static n => n.Url)], "r=2&w=2");
         await Fill(meanwhile);
@@ -115,7 +115,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
         Assert.Equal(owners.Select(static o => o == "node4" ? "node5" : o), await _admin.Owners(cluster["node5"].Url));
 
         cluster.Kill("node3");
-        await Until(() => cluster.Nodes.Where(static n => n.IsUp).All(static n => !n.CanReach(new NodeId("node3"))));
+        await Eventually(() => cluster.Nodes.Where(static n => n.IsUp).All(static n => !n.CanReach(new NodeId("node3"))));
         var remove = await _admin.Change(cluster["node5"].Url, ("remove", """{"node":"node3"}"""));
         await cluster.WhenSettled(Deadline);
         await AssertStoresMatch(cluster, remove, before, meanwhile);
@@ -159,7 +159,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     {
         // Each worker pauses between requests, so it takes many to fill the bucket quickly.
         load.Start(workers: 20);
-        await Until(() => load.KeysWritten >= load.Keys.Count() * 9 / 10);
+        await Eventually(() => load.KeysWritten >= load.Keys.Count() * 9 / 10);
         AssertClean(await load.Stop());
     }
 
@@ -167,7 +167,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     private async Task WaitUntilMidTransfer(string url)
     {
         var max = 0;
-        await Until(async () =>
+        await Eventually(async () =>
         {
             if (await _admin.Seen(url) is not { IsChanging: true, TransfersLeft: var left }) return false;
             max = Math.Max(max, left);
@@ -178,7 +178,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     private Task Requests(HttpLoad load, int more)
     {
         var (phase, before) = (load.Now, load.Now.Done);
-        return Until(() => phase.Done >= before + more);
+        return Eventually(() => phase.Done >= before + more);
     }
 
     private void AssertClean(LoadPhase phase)
@@ -200,7 +200,7 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     {
         await AssertPlanKept(cluster, promise);
         EmbeddedMember[] members = [.. cluster.Nodes.Where(static n => n.IsUp)];
-        await Until(async () =>
+        await Eventually(async () =>
         {
             foreach (var member in members)
                 if ((await member.Port.Status()).Hints.Values.Sum() > 0) return false;
@@ -220,11 +220,4 @@ public sealed class InterruptedChangeTests(ITestOutputHelper output) : IDisposab
     }
 
     private void Log(string what) => output.WriteLine($"{_watch.Elapsed.TotalSeconds,5:0.0}  {what}");
-
-    private Task Until(Func<bool> condition) => Until(() => Task.FromResult(condition()));
-
-    private async Task Until(Func<Task<bool>> condition)
-    {
-        while (!await condition()) await Task.Delay(20, Deadline);
-    }
 }

@@ -20,11 +20,11 @@ public class KillUnderLoadTests(ITestOutputHelper output)
         var alive = cluster.Nodes.Where(n => n.Name.Name != "node3").ToArray();
         await using var load = new HttpLoad("load", 200, [.. alive.Select(n => n.Url)]);
         load.Start(workers: 8);
-        await Until(() => load.KeysWritten > 150);
+        await Eventually(() => load.KeysWritten > 150);
 
         Report(load.Switch("detecting"), expectClean: true);
         cluster.Kill("node3");
-        await Until(() => alive.All(n => !n.CanReach(new NodeId("node3"))));
+        await Eventually(() => alive.All(n => !n.CanReach(new NodeId("node3"))));
         var detecting = load.Switch("one dead");
         output.WriteLine(detecting.ToString());
         Assert.Empty(detecting.Stale);
@@ -33,14 +33,14 @@ public class KillUnderLoadTests(ITestOutputHelper output)
 
         cluster.Restart("node3");
         await cluster.WhenConnected();
-        await EmbeddedClusterTests.Until(async () => await Hints(alive) == 0);
+        await Eventually(async () => await Hints(alive) == 0);
         var returning = load.Switch("back", all);
         output.WriteLine(returning.ToString());
         Assert.Empty(returning.Failures);
         // From here on the restarted node takes part in writes, and its hints have been delivered.
         await Requests(alive, 600);
         Report(await load.Stop(), expectClean: true);
-        await EmbeddedClusterTests.Until(async () => await Hints([.. cluster.Nodes]) == 0);
+        await Eventually(async () => await Hints([.. cluster.Nodes]) == 0);
         Assert.InRange(await OwnedAndComplete(cluster, load, "node3"), 60, 200);
     }
 
@@ -54,7 +54,7 @@ public class KillUnderLoadTests(ITestOutputHelper output)
             if (!ring.PreferenceList(ring.PartitionOf(Key.Of("load", key)), 3).Contains(node.Name)) continue;
             owned++;
             // An owner outside the write quorum may still be writing.
-            await EmbeddedClusterTests.Until(async () =>
+            await Eventually(async () =>
                 (await load.ReadLocal(node.Url, key)).DefaultIfEmpty().Max() >= load.Acknowledged(key));
         }
 
@@ -83,10 +83,8 @@ public class KillUnderLoadTests(ITestOutputHelper output)
         }
 
         var before = await Done();
-        await EmbeddedClusterTests.Until(async () => await Done() >= before + more);
+        await Eventually(async () => await Done() >= before + more);
     }
-
-    private static Task Until(Func<bool> condition) => EmbeddedClusterTests.Until(() => Task.FromResult(condition()));
 
     private void Report(LoadPhase phase, bool expectClean)
     {

@@ -43,7 +43,7 @@ public sealed class LinkTests
 
         foreach (var key in (string[])["early", "alice", "bob"]) Assert.IsType<Stored>(await local["node3"].Delete("notes", key));
         foreach (var member in local.Nodes.Concat(remote.Nodes))
-            await Until(async () => (await member.Port.Status()).Keys == 0);
+            await Eventually(async () => (await member.Port.Status()).Keys == 0);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class LinkTests
             await local.Link(remote);
             var port = local["node1"].Port;
             Assert.Equal("", await port.Backup(backup, null));
-            await Until(() => Task.FromResult(port.LastBackup is { IsRunning: false, Error: "" }));
+            await Eventually(() => port.LastBackup is { IsRunning: false, Error: "" });
         }
 
         var again = Path.Combine(folder.Path, "again");
@@ -81,13 +81,7 @@ public sealed class LinkTests
     private static EmbeddedCluster Start(string name, int nodes) =>
         EmbeddedCluster.Start(new EmbeddedOptions { Nodes = nodes, Partitions = 16, ClusterName = name, Settings = Fast });
 
-    private static Task WaitForValue(EmbeddedCluster cluster, string key, string text) => Until(async () => await TextOf(cluster, key) == text);
-
-    private static async Task Until(Func<Task<bool>> condition)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!await condition()) await Task.Delay(10, limit.Token);
-    }
+    private static Task WaitForValue(EmbeddedCluster cluster, string key, string text) => Eventually(async () => await TextOf(cluster, key) == text);
 
     private static async Task<string> TextOf(EmbeddedCluster cluster, string key) => await cluster["node1"].Get("notes", key) is Found found
         ? string.Join(", ", found.Siblings.Select(static sibling => Encoding.UTF8.GetString(sibling.Value!.Body.Span)).Order(StringComparer.Ordinal)) : "";

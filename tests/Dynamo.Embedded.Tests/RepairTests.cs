@@ -11,7 +11,7 @@ namespace Dynamo.Embedded.Tests;
 public class RepairTests
 {
     private const int Keys = 2_500;
-    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     [Fact]
     public async Task Anti_entropy_restores_a_replaced_disk_without_read_repair()
@@ -37,7 +37,7 @@ public class RepairTests
 
         var done = await cluster.Repair(Deadline);
         // Exchanges that were in flight when the partition healed may have failed.
-        while (done.Failed > 0) done = await cluster.Repair(Deadline);
+        await Eventually("a repair succeeds", async () => done.Failed == 0 || (done = await cluster.Repair(Deadline)).Failed == 0);
 
         Assert.Equal(0, done.PairsLeft);
         // Two nodes may both repair the same missing key.
@@ -132,7 +132,7 @@ public class RepairTests
 
         // On a busy machine, fallbacks may hold hints for a slow owner and would deliver them to the new disk.
         foreach (var node in cluster.Nodes)
-            while ((await node.Port.Status()).Hints.Values.Sum() > 0) await Task.Delay(10, Deadline);
+            await Eventually("all hints are delivered", async () => (await node.Port.Status()).Hints.Values.Sum() == 0);
     }
 
     private static async Task<SortedDictionary<string, Record>> Held(EmbeddedCluster cluster, string node, int keys = Keys)

@@ -7,7 +7,7 @@ namespace Dynamo.Embedded.Tests;
 public class ReturningNodeTests
 {
     private const int Keys = 30;
-    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     [Theory]
     [InlineData(true)]
@@ -24,7 +24,7 @@ public class ReturningNodeTests
             },
         });
         for (var i = 0; i < Keys; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
-        await Until(async () => await Held(cluster, "node4") > 5);
+        await Eventually(async () => await Held(cluster, "node4") > 5);
         if (leaves)
         {
             await cluster.Leave("node4");
@@ -35,13 +35,13 @@ public class ReturningNodeTests
         cluster.Kill("node4");
         if (!leaves)
         {
-            await Until(() => Task.FromResult(cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4")))));
+            await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
             await cluster.Remove("node4");
             await cluster.WhenSettled(Deadline);
         }
 
         for (var i = 0; i < Keys; i++) Assert.IsType<Stored>(await cluster["node1"].Delete("b", $"key{i}"));
-        foreach (var node in (string[])["node1", "node2", "node3"]) await Until(async () => await Held(cluster, node) == 0);
+        foreach (var node in (string[])["node1", "node2", "node3"]) await Eventually(async () => await Held(cluster, node) == 0);
 
         await cluster.Join("node4");
         await cluster.WhenSettled(Deadline);
@@ -65,9 +65,4 @@ public class ReturningNodeTests
     }
 
     private static async Task<long> Held(EmbeddedCluster cluster, string node) => (await cluster[node].Port.Status()).Keys;
-
-    private static async Task Until(Func<Task<bool>> condition)
-    {
-        while (!await condition()) await Task.Delay(10, Deadline);
-    }
 }

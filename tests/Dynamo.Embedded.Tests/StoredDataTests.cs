@@ -41,8 +41,8 @@ public sealed class StoredDataTests
         Assert.Equal(["tea"], await here.Get());
         await there.Add("milk");
         cluster.Heal();
-        await EmbeddedClusterTests.Until(async () => (await here.Get()).SequenceEqual(["milk", "tea"]));
-        await EmbeddedClusterTests.Until(async () => (await there.Get()).SequenceEqual(["milk", "tea"]));
+        await Eventually(async () => (await here.Get()).SequenceEqual(["milk", "tea"]));
+        await Eventually(async () => (await there.Get()).SequenceEqual(["milk", "tea"]));
     }
 
     [Fact]
@@ -115,8 +115,8 @@ public sealed class StoredDataTests
         await cluster["node2"].GrowOnlySet("seen", "home").Add("right");
         await cluster["node2"].Counter("visits", "home").Increment(-1);
         cluster.Heal();
-        await EmbeddedClusterTests.Until(async () => await cluster["node3"].Counter("visits", "home").Get() == 2);
-        await EmbeddedClusterTests.Until(
+        await Eventually(async () => await cluster["node3"].Counter("visits", "home").Get() == 2);
+        await Eventually(
             async () => (await cluster["node3"].GrowOnlySet("seen", "home").Get()).Count == 2);
         Assert.InRange(await cluster["node3"].DistinctCount("visitors", "home").Get(), 2400, 2600);
         Assert.Equal(0, await cluster["node3"].Counter("visits", "nobody").Get());
@@ -143,8 +143,8 @@ public sealed class StoredDataTests
     private static Task IsolateNode1(EmbeddedCluster cluster)
     {
         cluster.Partition(["node1"], ["node2", "node3"]);
-        return EmbeddedClusterTests.Until(() => Task.FromResult(
-            !cluster["node1"].CanReach(cluster["node2"].Name) && !cluster["node2"].CanReach(cluster["node1"].Name)));
+        return Eventually(() => 
+            !cluster["node1"].CanReach(cluster["node2"].Name) && !cluster["node2"].CanReach(cluster["node1"].Name));
     }
 
     private sealed record Place(double Latitude, double Longitude);

@@ -8,7 +8,7 @@ namespace Dynamo.Embedded.Tests;
 [Trait("Speed", "Slow")]
 public class StuckChangeTests
 {
-    private static readonly CancellationToken Deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10)).Token;
+    private static CancellationToken Deadline => new CancellationTokenSource(DefaultLimit).Token;
 
     [Fact]
     public async Task Removing_a_dead_leaving_node_over_HTTP_unblocks_the_change()
@@ -19,9 +19,9 @@ public class StuckChangeTests
         });
         for (var i = 0; i < 50; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         cluster.Kill("node3");
-        await Until(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node3"))));
+        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node3"))));
         await cluster.Leave("node3");
-        await Until(async () => (await Status(cluster, "node2")) is { Next: not null });
+        await Eventually(async () => (await Status(cluster, "node2")) is { Next: not null });
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node2"].Url) };
         using var staged = await http.PostAsync(
             new Uri("/admin/cluster/remove", UriKind.Relative), Json("{\"node\":\"node3\"}"), Deadline);
@@ -44,9 +44,9 @@ public class StuckChangeTests
         });
         for (var i = 0; i < 200; i++) Assert.IsType<Stored>(await cluster["node1"].Put("b", $"key{i}", "v"));
         await cluster.Join("node4");
-        await Until(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
+        await Eventually(async () => (await Status(cluster, "node4")) is { Next: not null, TransfersLeft: > 0 });
         cluster.Kill("node4");
-        await Until(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
+        await Eventually(() => cluster.Nodes.All(static n => !n.IsUp || !n.CanReach(new NodeId("node4"))));
         await cluster.Remove("node4");
         await cluster.WhenSettled(Deadline);
         Assert.Equal(["node1", "node2", "node3"], cluster["node2"].Port.Ring.Members.Select(static m => m.Node.Name));
@@ -58,11 +58,4 @@ public class StuckChangeTests
 
     private static async Task<MembershipStatus> Status(EmbeddedCluster cluster, string node) =>
         (await cluster[node].Port.Membership()).Value ?? throw new InvalidOperationException($"{node} is down.");
-
-    private static Task Until(Func<bool> condition) => Until(() => Task.FromResult(condition()));
-
-    private static async Task Until(Func<Task<bool>> condition)
-    {
-        while (!await condition()) await Task.Delay(10, Deadline);
-    }
 }

@@ -24,7 +24,8 @@ public sealed class ConnectionTests
         await WaitForClose(idle);
         // Once the completed requests have disconnected, no idle connection is left to evict.
         var rejected = await service.Request("GET", "/ping");
-        for (; rejected.Status == 200; rejected = await service.Request("GET", "/ping")) await Task.Delay(10);
+        await Eventually("a connection is rejected", async () =>
+            rejected.Status != 200 || (rejected = await service.Request("GET", "/ping")).Status != 200);
         Assert.Equal((503, "1", "close"), (rejected.Status, rejected.Header("Retry-After"), rejected.Header("Connection")));
         Assert.Equal(200, await Ask(active, "/admin/node", "Authorization: Bearer secret"));
         Volatile.Write(ref isNearLimit, false);

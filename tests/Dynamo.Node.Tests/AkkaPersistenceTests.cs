@@ -1,16 +1,17 @@
 using System.Net;
 using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>A node process on the akka-persistence engine.</summary>
-public sealed class AkkaPersistenceTests : IAsyncLifetime
+public sealed class AkkaPersistenceTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Engine = "akka-persistence";
 
     // A single node, so that no replica can cover for a lost write.
     private readonly NodeProcesses _nodes =
-        new(nodes: 1, settings: "dynamo.storage.akka-persistence.snapshot-after=64KiB");
+        new(output, nodes: 1, settings: "dynamo.storage.akka-persistence.snapshot-after=64KiB");
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -22,7 +23,7 @@ public sealed class AkkaPersistenceTests : IAsyncLifetime
         await Start(Engine);
         await using var load = new HttpLoad("journal", 200, [_nodes.Url(0)]);
         load.Start(workers: 8);
-        await _nodes.UntilOrLog(() => Task.FromResult(load.Keys.Sum(load.Acknowledged) >= 600));
+        await Eventually(() => load.Keys.Sum(load.Acknowledged) >= 600);
         await _nodes.Kill(0);
         await load.Stop();
 

@@ -1,11 +1,12 @@
 using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>Node processes on the buffered engine, killed with SIGKILL during writes. Sections 4.5 and 4.9.</summary>
-public sealed class BufferTests : IAsyncLifetime
+public sealed class BufferTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private readonly NodeProcesses _nodes = new(nodes: 3, settings: "dynamo.storage.engine=buffered");
+    private readonly NodeProcesses _nodes = new(output, nodes: 3, settings: "dynamo.storage.engine=buffered");
 
     public async Task InitializeAsync()
     {
@@ -20,7 +21,7 @@ public sealed class BufferTests : IAsyncLifetime
     {
         await using var load = new HttpLoad("buffered", 200, _nodes.Urls(Enumerable.Range(0, 3)), "w=3&dw=2");
         load.Start(workers: 8);
-        await NodeProcesses.Until(() => Task.FromResult(load.KeysWritten >= 200));
+        await Eventually(() => load.KeysWritten >= 200);
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_nodes.Kill));
         await load.Stop();
 

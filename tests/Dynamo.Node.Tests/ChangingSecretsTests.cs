@@ -22,7 +22,7 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
     public async Task InitializeAsync()
     {
         Renew();
-        _nodes = new NodeProcesses(3, 0, "dynamo.remote.tls.verify-dialled=on", "dynamo.remote.tls.verify-callers=on")
+        _nodes = new NodeProcesses(output, 3, 0, "dynamo.remote.tls.verify-dialled=on", "dynamo.remote.tls.verify-callers=on")
         {
             Config = Path.Combine(AppContext.BaseDirectory, "config", "tls.conf"),
             Environment = new Dictionary<string, string>
@@ -56,7 +56,7 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
         await using var load = new HttpLoad("b", 8, urls, "pr=2&pw=2", _sender);
         // Wait until each node can reach both peers.
         using (var http = new HttpClient(_sender, disposeHandler: false))
-            foreach (var url in urls) await _nodes.UntilOrLog(async () => (await http.GetAsync(new Uri($"{url}/buckets/b/keys/none?pr=3"))).StatusCode == HttpStatusCode.NotFound);
+            foreach (var url in urls) await Eventually(async () => (await http.GetAsync(new Uri($"{url}/buckets/b/keys/none?pr=3"))).StatusCode == HttpStatusCode.NotFound);
         load.Start(workers: 8);
         await AwaitRequests(load, 40);
 
@@ -98,12 +98,12 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
     private Task AwaitRequests(HttpLoad load, int requests)
     {
         var before = load.Now.Done;
-        return _nodes.UntilOrLog(() => Task.FromResult(load.Now.Done >= before + requests || !load.Now.Failures.IsEmpty));
+        return Eventually(() => load.Now.Done >= before + requests || !load.Now.Failures.IsEmpty);
     }
 
     // Waits until each node has reloaded the given number of files since it started.
-    private Task AwaitReloads(int times, params int[] nodes) => _nodes.UntilOrLog(() => Task.FromResult(Array.TrueForAll(
-        nodes, node => Regex.Count(_nodes.Log, $"(?m)^{NodeProcesses.Name(node)}: .* event=secret_taken") >= times)));
+    private Task AwaitReloads(int times, params int[] nodes) => Eventually(() => Array.TrueForAll(
+        nodes, node => Regex.Count(_nodes.Log, $"(?m)^{NodeProcesses.Name(node)}: .* event=secret_taken") >= times));
 
     private string File(string kind, int node) => Path.Combine(_folder, $"{kind}-{node}");
 

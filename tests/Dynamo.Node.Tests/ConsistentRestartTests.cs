@@ -2,15 +2,17 @@ using System.Collections.Concurrent;
 using System.Net.Http.Json;
 using Akka.Actor;
 using Dynamo.Client;
+using Dynamo.Prerequisites;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>Writes to consistent keys while a voter stops.</summary>
-public sealed class ConsistentRestartTests : IAsyncLifetime
+public sealed class ConsistentRestartTests(ITestOutputHelper output) : IAsyncLifetime
 {
     // The failure detector is too slow to help, and cannot suspect a node that is short of CPU.
     private readonly NodeProcesses _nodes =
-        new(nodes: 3, more: 0, "akka.cluster.failure-detector.acceptable-heartbeat-pause=10m");
+        new(output, nodes: 3, more: 0, "akka.cluster.failure-detector.acceptable-heartbeat-pause=10m");
 
     private readonly HttpClient _http = new();
     private int _lastKey;
@@ -19,7 +21,7 @@ public sealed class ConsistentRestartTests : IAsyncLifetime
     {
         for (var i = 0; i < 3; i++) _nodes.Start(i);
         await _nodes.WhenSettled();
-        await _nodes.UntilOrLog(async () =>
+        await Eventually(async () =>
         {
             var type = new { type = "accounts", props = new { consistent = true } };
             using var created = await _http.PostAsJsonAsync(new Uri($"{_nodes.Url(0)}/admin/types/create"), type);
@@ -33,7 +35,7 @@ public sealed class ConsistentRestartTests : IAsyncLifetime
         await _nodes.DisposeAsync();
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_clean_stop_fails_no_write_and_writes_avoid_a_killed_voter()
     {
         using var system = ActorSystem.Create("writers");
@@ -72,9 +74,9 @@ public sealed class ConsistentRestartTests : IAsyncLifetime
 
         _nodes.Start(2);
         await _nodes.WhenSettled();
-        await _nodes.UntilOrLog(() => AreAllKeysWritten(0));
+        await Eventually(() => AreAllKeysWritten(0));
         await _nodes.Kill(1);
-        await _nodes.UntilOrLog(() => AreAllKeysWritten(0));
+        await Eventually(() => AreAllKeysWritten(0));
 
         Task WaitForMoreWrites()
         {

@@ -1,12 +1,13 @@
+using Dynamo.Prerequisites;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>Replacing or removing a permanently failed node restores N replicas without read repair.</summary>
-public sealed class DeadNodeTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(nodes: 4, more: 1), 4)
+public sealed class DeadNodeTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(output, nodes: 4, more: 1), 4)
 {
-    [Fact]
+    [UnixFact]
     public async Task A_dead_node_is_replaced_and_another_removed_and_every_key_has_three_copies_again()
     {
         await using var before = new HttpLoad("before", 300, Nodes.Urls([0, 1, 2, 3]), "r=2&w=2");

@@ -2,13 +2,15 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Dynamo.Prerequisites;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>A node exits with the codes that docs/operations/running.md documents.</summary>
-public sealed class ExitCodeTests
+public sealed class ExitCodeTests(ITestOutputHelper output)
 {
-    [Fact]
+    [UnixFact]
     public async Task A_node_exits_with_the_documented_code()
     {
         var documented = Regex.Matches(Guide(), @"^\| (\d) \| ([^|]+) \|", RegexOptions.Multiline)
@@ -17,7 +19,7 @@ public sealed class ExitCodeTests
             ["Clean shutdown", "Failure", "Invalid configuration", "Port in use", "Unusable data directory"],
             documented.Keys.Order());
 
-        await using var nodes = new NodeProcesses(1);
+        await using var nodes = new NodeProcesses(output, 1);
         nodes.Start(0, "dynamo.storage.engine=granite");
         Assert.Equal(documented["Invalid configuration"], await nodes.WhenExited(0));
 

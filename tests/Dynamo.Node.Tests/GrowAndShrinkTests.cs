@@ -1,4 +1,5 @@
 using System.Net;
+using Dynamo.Prerequisites;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -6,11 +7,11 @@ namespace Dynamo.Node.Tests;
 
 /// <summary>Node processes join and leave under a steady load. Sections 4.8 and 4.9 of the paper.</summary>
 public sealed class GrowAndShrinkTests(ITestOutputHelper output)
-    : MembershipChangeTestBase(output, new NodeProcesses(nodes: 3, more: 2), 3)
+    : MembershipChangeTestBase(output, new NodeProcesses(output, nodes: 3, more: 2), 3)
 {
     private const string QuorumOfTwo = "r=2&w=2";
 
-    [Fact]
+    [UnixFact]
     public async Task Three_nodes_grow_to_five_and_shrink_to_four_under_load_and_restart_without_the_initial_members()
     {
         await using var load = new HttpLoad("load", 300, Nodes.Urls([0, 1, 2]), QuorumOfTwo);

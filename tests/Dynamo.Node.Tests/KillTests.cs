@@ -7,7 +7,7 @@ namespace Dynamo.Node.Tests;
 /// <summary>Five node processes, killed with SIGKILL under load. Sections 4.5 and 4.6.</summary>
 public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private readonly NodeProcesses _nodes = new(nodes: 5);
+    private readonly NodeProcesses _nodes = new(output, nodes: 5);
 
     public async Task InitializeAsync()
     {
@@ -144,7 +144,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         {
             if (!(await _nodes.Owners(load.Bucket, key)).Contains(NodeProcesses.Name(node))) continue;
             owned++;
-            await NodeProcesses.Until(async () =>
+            await Eventually(async () =>
                 (await load.ReadLocal(_nodes.Url(node), key)).DefaultIfEmpty().Max() >= load.Acknowledged(key));
         }
 
@@ -153,7 +153,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private static Task AwaitKeysWritten(HttpLoad load, int keysWritten) =>
-        NodeProcesses.Until(() => Task.FromResult(load.KeysWritten >= keysWritten));
+        Eventually(() => load.KeysWritten >= keysWritten);
 
     // Lets the load run for a number of requests rather than for a duration.
     private async Task AwaitRequests()
@@ -173,7 +173,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         }
 
         var before = await Done();
-        await NodeProcesses.Until(async () => await Done() >= before + 1500);
+        await Eventually(async () => await Done() >= before + 1500);
     }
 
     private void AssertClean(LoadPhase phase)

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.Json;
 using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
@@ -9,8 +9,9 @@ namespace Dynamo.Node.Tests;
 public sealed class NodeProcesses : IAsyncDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-nodes-").FullName;
-    private readonly Process?[] _processes;
+    private readonly LaunchedProcess?[] _processes;
     private readonly int[] _httpPorts, _remotePorts;
+    private readonly ITestOutputHelper _output;
     private readonly int _initialMembers;
     private readonly string[] _settings;
     private readonly string _members;
@@ -18,13 +19,15 @@ public sealed class NodeProcesses : IAsyncDisposable
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(5) };
 
     /// <summary>Creates a cluster without starting any node.</summary>
+    /// <param name="output">Receives the nodes' logs at the end, which are shown if the test has failed.</param>
     /// <param name="nodes">The number of initial members.</param>
     /// <param name="more">The number of additional nodes that can join, numbered after the members.</param>
     /// <param name="settings">Settings of every node, <c>key=value</c> each.</param>
-    public NodeProcesses(int nodes, int more = 0, params string[] settings)
+    public NodeProcesses(ITestOutputHelper output, int nodes, int more = 0, params string[] settings)
     {
+        _output = output;
         var count = nodes + more;
-        _processes = new Process?[count];
+        _processes = new LaunchedProcess?[count];
         _initialMembers = nodes;
         _settings = settings;
         var ports = FreePorts.Next(count * 2);
@@ -66,55 +69,34 @@ public sealed class NodeProcesses : IAsyncDisposable
     /// <param name="settings">Settings for this node only, <c>key=value</c> each.</param>
     public void Start(int node, params string[] settings)
     {
-        var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (var argument in Arguments(node, settings)) start.ArgumentList.Add(argument);
         // Short-lived nodes would spend a tenth of their CPU time recompiling methods that are called only 200 times.
         // The value is hexadecimal for 10,000.
-        start.Environment["DOTNET_TC_CallCountThreshold"] = "2710";
-        foreach (var (name, value) in Environment) start.Environment[name] = value;
-        var process = Process.Start(start)!;
-        // Drain the pipes so that a node never blocks on them, and keep the output to diagnose failures.
-        process.OutputDataReceived += (_, line) => AppendLog(node, line.Data);
-        process.ErrorDataReceived += (_, line) => AppendLog(node, line.Data);
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
-        _processes[node] = process;
+        KeyValuePair<string, string>[] environment = [new("DOTNET_TC_CallCountThreshold", "2710"), .. Environment];
+        _processes[node]?.Dispose();
+        _processes[node] = new LaunchedProcess(
+            ["dotnet", .. Arguments(node, settings)], line => _log.Enqueue($"{Name(node)}: {line}"), null, environment);
     }
 
     /// <summary>The output of all nodes so far, oldest first.</summary>
     public string Log => string.Join('\n', _log);
 
     /// <summary>Kills a node with SIGKILL.</summary>
-    public async Task Kill(int node)
-    {
-        _processes[node]!.Kill();
-        await _processes[node]!.WaitForExitAsync();
-    }
+    public Task Kill(int node) => _processes[node]!.Kill();
 
     /// <summary>Returns a node's Akka.Remote port.</summary>
     public int RemotePort(int node) => _remotePorts[node];
 
     /// <summary>Waits for a process to exit on its own and returns its exit code.</summary>
-    public async Task<int> WhenExited(int node)
-    {
-        await UntilOrLog(() => Task.FromResult(_processes[node] is { HasExited: true }));
-        await _processes[node]!.WaitForExitAsync();
-        return _processes[node]!.ExitCode;
-    }
+    public Task<int> WhenExited(int node) => _processes[node]!.Exited.WaitAsync(DefaultLimit);
 
-    /// <summary>SIGTERM; completes with the exit code when the process has ended.</summary>
-    public async Task<int> Terminate(int node)
-    {
-        using var kill = Process.Start("kill", ["-TERM", $"{ProcessId(node)}"]);
-        await _processes[node]!.WaitForExitAsync();
-        return _processes[node]!.ExitCode;
-    }
+    /// <summary>Sends SIGTERM, which Windows lacks, and returns the exit code.</summary>
+    public Task<int> Terminate(int node) => _processes[node]!.Terminate().WaitAsync(DefaultLimit);
 
     /// <summary>SIGTERM to all that are alive.</summary>
     public Task TerminateAll() => Task.WhenAll(Alive.ToArray().Select(Terminate));
 
     /// <summary>Completes when each node that is alive reaches exactly the members that are alive.</summary>
-    public Task WhenSettled() => UntilOrLog(async () =>
+    public Task WhenSettled() => Eventually("the running nodes reach each other", async () =>
     {
         foreach (var node in Alive)
         {
@@ -127,7 +109,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     });
 
     /// <summary>Completes when exactly these running nodes form the settled ring and no transfers remain.</summary>
-    public Task WhenTheRingIs(params int[] nodes) => UntilOrLog(async () =>
+    public Task WhenTheRingIs(params int[] nodes) => Eventually("the ring has settled", async () =>
     {
         foreach (var node in nodes)
         {
@@ -139,14 +121,14 @@ public sealed class NodeProcesses : IAsyncDisposable
     });
 
     /// <summary>Completes when a node that is alive serves HTTP.</summary>
-    public Task WhenUp(int node) => UntilOrLog(async () => await Membership.Seen(Url(node)) is not null);
+    public Task WhenUp(int node) => Eventually($"{Name(node)} serves HTTP", async () => await Membership.Seen(Url(node)) is not null);
 
     /// <summary>Completes when a node has logged the given text.</summary>
-    public Task WhenLogged(int node, string text) => UntilOrLog(() => Task.FromResult(_log.Any(line =>
+    public Task WhenLogged(int node, string text) => Eventually($"{Name(node)} has logged {text}", () => Task.FromResult(_log.Any(line =>
         line.StartsWith($"{Name(node)}: ", StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal))));
 
     /// <summary>Completes when no node that is alive keeps a hint for another that is alive.</summary>
-    public Task WhenHintsAreDrained() => UntilOrLog(async () =>
+    public Task WhenHintsAreDrained() => Eventually("all hints are delivered", async () =>
     {
         foreach (var node in Alive)
         {
@@ -159,7 +141,7 @@ public sealed class NodeProcesses : IAsyncDisposable
     });
 
     /// <summary>Completes when no node that is alive keeps a hint for a node.</summary>
-    public Task WhenNoHintsRemainFor(int owner) => UntilOrLog(async () =>
+    public Task WhenNoHintsRemainFor(int owner) => Eventually($"{Name(owner)} has all its hints", async () =>
     {
         foreach (var node in Alive)
         {
@@ -177,38 +159,14 @@ public sealed class NodeProcesses : IAsyncDisposable
         return [.. preflist!.Value.GetProperty("primaries").EnumerateArray().Select(static p => p.GetProperty("node").GetString()!)];
     }
 
-    /// <summary>Waits for a condition, and includes the node logs in the exception on timeout.</summary>
-    public async Task UntilOrLog(Func<Task<bool>> condition)
-    {
-        try
-        {
-            await Until(condition);
-        }
-        catch (OperationCanceledException)
-        {
-            throw new TimeoutException(
-                $"Alive: {string.Join(", ", Alive.Select(Name))}. Node logs:\n{Log}");
-        }
-    }
-
-    public static async Task Until(Func<Task<bool>> condition)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        while (!await condition()) await Task.Delay(100, limit.Token);
-    }
-
     public async ValueTask DisposeAsync()
     {
         foreach (var node in Alive.ToArray()) await Kill(node);
         foreach (var process in _processes) process?.Dispose();
+        _output.WriteLine(Log);
         _http.Dispose();
         Membership.Dispose();
         Directory.Delete(_folder, recursive: true);
-    }
-
-    private void AppendLog(int node, string? line)
-    {
-        if (line is not null) _log.Enqueue($"{Name(node)}: {line}");
     }
 
     private string[] Arguments(int node, string[] settings) =>
@@ -223,7 +181,7 @@ public sealed class NodeProcesses : IAsyncDisposable
         .. node < _initialMembers ? (string[])[] : ["-D", $"dynamo.node.address=127.0.0.1:{_remotePorts[node]}"],
         // With a dozen nodes on two cores requests queue up, which would throttle the background work that tests await.
         "-D", "dynamo.background.queue-target=1s",
-        .. _settings.Concat(settings).SelectMany(static setting => (string[])["-D", setting]),
+        .. LaunchedProcess.NodeArguments([.. _settings, .. settings]),
     ];
 
     /// <summary>Returns a node's JSON response to a GET, or null if the request fails.</summary>

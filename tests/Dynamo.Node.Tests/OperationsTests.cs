@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Dynamo.Prerequisites;
 using Dynamo.Storage;
 using Dynamo.Testing;
 using Xunit.Abstractions;
@@ -11,7 +12,7 @@ namespace Dynamo.Node.Tests;
 /// <summary>Graceful shutdown, backup and restore with three node processes under load.</summary>
 public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private readonly NodeProcesses _nodes = new(3, 0, "dynamo.tombstones.reap-every=1s", "dynamo.tombstones.reap-after=1s", "dynamo.tombstones.fence-every=50ms");
+    private readonly NodeProcesses _nodes = new(output, 3, 0, "dynamo.tombstones.reap-every=1s", "dynamo.tombstones.reap-after=1s", "dynamo.tombstones.fence-every=50ms");
     private readonly string _backups = Directory.CreateTempSubdirectory("dynamo-backups").FullName;
 
     public async Task InitializeAsync()
@@ -26,7 +27,7 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
         Directory.Delete(_backups, recursive: true);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_graceful_shutdown_completes_requests_in_flight_rejects_new_ones_and_exits_with_0()
     {
         using var http = new HttpClient();
@@ -62,7 +63,7 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
                 }
             }
         })).ToArray();
-        await NodeProcesses.Until(() => Task.FromResult(acknowledged.Count > 300));
+        await Eventually(() => acknowledged.Count > 300);
         Assert.Equal(0, await _nodes.Terminate(1));
         await stop.CancelAsync();
         await Task.WhenAll(clients);
@@ -72,23 +73,23 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
             Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(new Uri($"{_nodes.Url(0)}/buckets/stop/keys/{key}"))).StatusCode);
     }
 
-    [Fact]
+    [UnixFact]
     public async Task A_node_is_backed_up_under_load_loses_its_disk_and_is_restored()
     {
         using var http = new HttpClient();
         await using var load = new HttpLoad("kept", 300, _nodes.Urls([0, 2]));
         load.Start(workers: 8);
-        await NodeProcesses.Until(() => Task.FromResult(load.KeysWritten > 150));
+        await Eventually(() => load.KeysWritten > 150);
         // These keys are in the backup, but are deleted and reaped on every node before the restore.
         for (var i = 0; i < 30; i++) (await http.PutAsync(new Uri($"{_nodes.Url(0)}/buckets/gone/keys/k{i}"), new StringContent("v"))).EnsureSuccessStatusCode();
         var folder = Path.Combine(_backups, "node2");
         using var backupRequest = new StringContent($$"""{"folder":"{{folder}}"}""", Encoding.UTF8, "application/json");
         Assert.Equal(HttpStatusCode.Accepted, (await http.PostAsync(new Uri(_nodes.Url(1) + "/admin/backup"), backupRequest)).StatusCode);
-        await _nodes.UntilOrLog(async () =>
+        await Eventually(async () =>
             await _nodes.Admin(1, "/admin/backup") is { } seen && !seen.GetProperty("backup").GetProperty("running").GetBoolean());
         Assert.Null((await _nodes.Admin(1, "/admin/backup"))!.Value.GetProperty("backup").GetProperty("error").GetString());
         for (var i = 0; i < 30; i++) (await http.DeleteAsync(new Uri($"{_nodes.Url(0)}/buckets/gone/keys/k{i}"))).EnsureSuccessStatusCode();
-        await _nodes.UntilOrLog(async () =>
+        await Eventually(async () =>
         {
             for (var node = 0; node < 3; node++)
                 if (await _nodes.Admin(node, "/admin/node") is not { } seen || seen.GetProperty("tombstones").GetInt64() > 0) return false;
@@ -100,11 +101,11 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal("node2", RestoredFolder.Write(folder, _nodes.Folder(1), wholeCluster: false).Node);
         _nodes.Start(1);
         await _nodes.WhenSettled();
-        await _nodes.UntilOrLog(async () =>
+        await Eventually(async () =>
             await _nodes.Admin(1, "/admin/backup") is { } seen && (seen.GetProperty("restore").ValueKind == System.Text.Json.JsonValueKind.Null
                 || seen.GetProperty("restore").GetProperty("over").GetBoolean()));
         output.WriteLine($"{(await _nodes.Admin(1, "/admin/backup"))!.Value}");
-        await _nodes.UntilOrLog(() => Task.FromResult(!Directory.Exists(Path.Combine(_nodes.Folder(1), "restored"))));
+        await Eventually(() => !Directory.Exists(Path.Combine(_nodes.Folder(1), "restored")));
         await load.Stop();
         foreach (var key in load.Keys.Where(key => load.Acknowledged(key) > 0))
             Assert.True((await load.Read(_nodes.Url(1), key, "?r=3")).Numbers.DefaultIfEmpty().Max() >= load.Acknowledged(key), key);

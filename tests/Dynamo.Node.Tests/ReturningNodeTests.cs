@@ -1,14 +1,15 @@
 using System.Net;
 using System.Net.Http.Json;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>A node that was removed while down rejoins with its old data directory and resurrects no keys.</summary>
-public sealed class ReturningNodeTests : IAsyncLifetime
+public sealed class ReturningNodeTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Keys = 30;
     private static readonly int[] Members = [0, 1, 2], All = [0, 1, 2, 3];
-    private readonly NodeProcesses _nodes = new(4, 0, "dynamo.tombstones.reap-every=1s", "dynamo.tombstones.reap-after=0s");
+    private readonly NodeProcesses _nodes = new(output, 4, 0, "dynamo.tombstones.reap-every=1s", "dynamo.tombstones.reap-after=0s");
     private readonly HttpClient _http = new();
 
     public async Task InitializeAsync()
@@ -27,19 +28,19 @@ public sealed class ReturningNodeTests : IAsyncLifetime
     public async Task The_store_of_a_rejoining_node_is_erased_before_it_serves_requests()
     {
         for (var i = 0; i < Keys; i++) await Send(HttpMethod.Put, 0, $"/buckets/b/keys/k{i}", new StringContent("v"));
-        await _nodes.UntilOrLog(async () => await KeyCount(3) > 5);
+        await Eventually(async () => await KeyCount(3) > 5);
         await _nodes.Kill(3);
         await _nodes.WhenSettled();
         await Change("remove", new { node = "node4" });
-        await _nodes.UntilOrLog(() => IsSettled(1, Members));
+        await Eventually(() => IsSettled(1, Members));
         for (var i = 0; i < Keys; i++) await Send(HttpMethod.Delete, 0, $"/buckets/b/keys/k{i}", null);
-        foreach (var node in Members) await _nodes.UntilOrLog(async () => await KeyCount(node) == 0);
+        foreach (var node in Members) await Eventually(async () => await KeyCount(node) == 0);
 
         await Change("join", new { node = "node4" });
         _nodes.Start(3);
-        await _nodes.UntilOrLog(() => IsSettled(2, All));
-        await _nodes.UntilOrLog(() => Task.FromResult(
-            _nodes.Log.Contains("node4 is rejoining the cluster and must first discard its old data", StringComparison.Ordinal)));
+        await Eventually(() => IsSettled(2, All));
+        await Eventually(() => 
+            _nodes.Log.Contains("node4 is rejoining the cluster and must first discard its old data", StringComparison.Ordinal));
         foreach (var node in All)
         {
             Assert.Equal(0, await KeyCount(node));

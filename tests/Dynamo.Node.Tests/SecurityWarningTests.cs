@@ -4,11 +4,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Dynamo.Platform;
 using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>StartTLS, token files and certificate expiry, from the configuration to the node and the doctor.</summary>
-public sealed class SecurityWarningTests : IDisposable
+public sealed class SecurityWarningTests(ITestOutputHelper output) : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-security-").FullName.Replace('\\', '/');
     private readonly int[] _ports = FreePorts.Next(3);
@@ -46,12 +47,12 @@ public sealed class SecurityWarningTests : IDisposable
     public async Task A_node_requires_StartTLS_starts_without_tokens_and_reports_a_renewed_certificate()
     {
         await File.WriteAllTextAsync(Tokens, "# revoked\n");
-        await using var nodes = new NodeProcesses(1) { Config = Configure(remoteDays: 5) };
+        await using var nodes = new NodeProcesses(output, 1) { Config = Configure(remoteDays: 5) };
         nodes.Start(0, "dynamo.riak.require-tls=on");
-        await nodes.UntilOrLog(() => Task.FromResult(!nodes.Alive.Any() || nodes.Log.Contains("listening on")));
+        await Eventually(() => !nodes.Alive.Any() || nodes.Log.Contains("listening on"));
         Assert.True(nodes.Alive.Any(), nodes.Log);
         // Events are logged asynchronously, so this one can follow the line above.
-        await nodes.UntilOrLog(() => Task.FromResult(nodes.Log.Contains("event=token_file_warning")));
+        await Eventually(() => nodes.Log.Contains("event=token_file_warning"));
         Assert.DoesNotContain("event=exposed", nodes.Log);
 
         using var riak = new TcpClient();
@@ -76,7 +77,7 @@ public sealed class SecurityWarningTests : IDisposable
         await WhenReported("remote", ExpiryOf("remote"));
         await WhenReported("http", ExpiryOf("http"));
 
-        Task WhenReported(string listener, long expiry) => nodes.UntilOrLog(async () =>
+        Task WhenReported(string listener, long expiry) => Eventually(async () =>
             (await (await http.GetAsync(metrics)).Content.ReadAsStringAsync())
             .Contains($"dynamo_certificate_expiry_timestamp_seconds{{listener=\"{listener}\"}} {expiry}\n"));
     }

@@ -8,7 +8,7 @@ namespace Dynamo.Node.Tests;
 /// <summary>
 /// Processes that do not belong to the cluster are rejected, and a gracefully stopped node stays a member.
 /// </summary>
-public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(nodes: 3, more: 5), 3)
+public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTestBase(output, new NodeProcesses(output, nodes: 3, more: 5), 3)
 {
     [UnixFact]
     public async Task Foreign_nodes_are_rejected_with_a_reason_and_a_gracefully_stopped_node_stays_a_member()

@@ -5,11 +5,12 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Dynamo.Platform;
 using Dynamo.Prerequisites;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>Node processes over TLS, with config/tls.conf and generated development certificates.</summary>
-public sealed class TlsTests : IAsyncLifetime
+public sealed class TlsTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string PlainHttp = "dynamo.http.tls.enabled=off";
     private readonly string _folder = Directory.CreateTempSubdirectory("dynamo-tls-").FullName;
@@ -20,7 +21,7 @@ public sealed class TlsTests : IAsyncLifetime
     {
         CreateCertificates("ours");
         CreateCertificates("others");
-        _nodes = new NodeProcesses(3, 0, "dynamo.log.akka=error")
+        _nodes = new NodeProcesses(output, 3, 0, "dynamo.log.akka=error")
         {
             Config = Path.Combine(AppContext.BaseDirectory, "config", "tls.conf"),
             Environment = new Dictionary<string, string>
@@ -50,7 +51,7 @@ public sealed class TlsTests : IAsyncLifetime
         {
             _nodes.Start(2, [PlainHttp, .. invalid]);
             await _nodes.WhenUp(2);
-            await _nodes.UntilOrLog(async () => await Put(0, "w=2") == HttpStatusCode.NoContent);
+            await Eventually(async () => await Put(0, "w=2") == HttpStatusCode.NoContent);
             for (var i = 0; i < 5; i++) Assert.Equal(HttpStatusCode.ServiceUnavailable, await Put(0, "pw=3"));
             await _nodes.Kill(2);
         }
@@ -59,9 +60,9 @@ public sealed class TlsTests : IAsyncLifetime
         await _nodes.WhenSettled();
         // Use a new key for each attempt, because a failed put may still have been stored on some replicas.
         var agreed = 0;
-        await _nodes.UntilOrLog(async () => await Put(0, "pw=3", $"agreed{++agreed}") == HttpStatusCode.NoContent);
+        await Eventually(async () => await Put(0, "pw=3", $"agreed{++agreed}") == HttpStatusCode.NoContent);
         foreach (var node in (int[])[0, 1, 2])
-            await _nodes.UntilOrLog(async () => await Text(node, $"/buckets/b/keys/agreed{agreed}?r=3") == "milk");
+            await Eventually(async () => await Text(node, $"/buckets/b/keys/agreed{agreed}?r=3") == "milk");
         await AssertRejectsPlaintext(_nodes.RemotePort(0));
         Assert.True(await IsAccepted(_nodes.RemotePort(0), "ours"));
         Assert.False(await IsAccepted(_nodes.RemotePort(0), "others"));

@@ -1,3 +1,4 @@
+using Dynamo.Prerequisites;
 using Dynamo.Testing;
 using Xunit.Abstractions;
 
@@ -5,11 +6,11 @@ namespace Dynamo.Node.Tests;
 
 /// <summary>Processes that take part in a transfer are killed in the middle of it. Section 4.9 of the paper.</summary>
 public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChangeTestBase(
-    output, new NodeProcesses(nodes: 3, more: 1, "dynamo.anti-entropy.keys-per-second=40", "dynamo.anti-entropy.window=4"), 3)
+    output, new NodeProcesses(output, nodes: 3, more: 1, "dynamo.anti-entropy.keys-per-second=40", "dynamo.anti-entropy.window=4"), 3)
 {
     private const int Joiner = 3, Source = 1;
 
-    [Fact]
+    [UnixFact]
     public async Task A_transfer_completes_although_the_joining_node_is_killed_twice_and_a_source_once()
     {
         // Keys that are no longer written arrive only by transfer. Keys under load are also written to both rings.
@@ -55,7 +56,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
     private async Task AwaitMidTransfer()
     {
         var maxLeft = 0;
-        await Nodes.UntilOrLog(async () =>
+        await Eventually(async () =>
         {
             if (await Nodes.Membership.Seen(Nodes.Url(Joiner)) is not { IsChanging: true, TransfersLeft: var left }) return false;
             maxLeft = Math.Max(maxLeft, left);

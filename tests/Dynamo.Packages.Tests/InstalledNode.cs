@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
 
@@ -8,7 +8,7 @@ namespace Dynamo.Packages.Tests;
 internal sealed class InstalledNode : IDisposable
 {
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly Process _process;
+    private readonly LaunchedProcess _process;
 
     /// <summary>Starts the node.</summary>
     /// <param name="installed">The directory of the unpacked tarball.</param>
@@ -16,19 +16,12 @@ internal sealed class InstalledNode : IDisposable
     /// <param name="settings">Overrides of the production configuration.</param>
     public InstalledNode(string installed, string name, IEnumerable<string> settings)
     {
-        var arguments = settings.SelectMany(static setting => (string[])["-D", setting]);
-        var start = new ProcessStartInfo(
-            Path.Combine(installed, "bin", "dynamo-node"), ["--config", Path.Combine(installed, "config", "production.conf"), .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        start.Environment["NODE_NAME"] = name;
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => _log.Enqueue($"{name}: {line.Data}");
-        _process.ErrorDataReceived += (_, line) => _log.Enqueue($"{name}: {line.Data}");
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        string[] command =
+        [
+            Path.Combine(installed, "bin", "dynamo-node"), "--config", Path.Combine(installed, "config", "production.conf"),
+            .. LaunchedProcess.NodeArguments(settings),
+        ];
+        _process = new LaunchedProcess(command, line => _log.Enqueue($"{name}: {line}"), null, [new("NODE_NAME", name)]);
     }
 
     /// <summary>The output so far.</summary>
@@ -38,10 +31,5 @@ internal sealed class InstalledNode : IDisposable
     public int SecretReloads => Regex.Count(Log, "event=secret_taken");
 
     /// <summary>Kills the process if it is still running.</summary>
-    public void Dispose()
-    {
-        if (!_process.HasExited) _process.Kill(entireProcessTree: true);
-        _process.WaitForExit();
-        _process.Dispose();
-    }
+    public void Dispose() => _process.Dispose();
 }

@@ -89,11 +89,11 @@ public sealed class PackageFixture : IAsyncLifetime
         }
     }
 
-    /// <summary>Builds the node program of the first release.</summary>
-    public async Task<string> BuildFirstRelease()
+    /// <summary>Builds the node program of a release.</summary>
+    public async Task<string> BuildRelease(string commit)
     {
-        var (archive, sources) = (Path.Combine(Folder, "released.zip"), Path.Combine(Folder, "released"));
-        await Run("git", "-C", Checkout, "archive", "--format=zip", "-o", archive, ReleaseFactAttribute.Commit);
+        var (archive, sources) = (Path.Combine(Folder, $"{commit}.zip"), Path.Combine(Folder, commit));
+        await Run("git", "-C", Checkout, "archive", "--format=zip", "-o", archive, commit);
         await ZipFile.ExtractToDirectoryAsync(archive, sources);
         // Advisories and analyzer rules published since that release must not fail the build.
         await Run(

@@ -1,17 +1,20 @@
-using System.Diagnostics;
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
+using Dynamo.Testing;
 using Microsoft.Playwright;
+using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
 /// <summary>The shopping cart sample, built from packages, with one browser on each side of a network partition.</summary>
 /// <remarks>Set DYNAMO_SHOP to test another shop.dll, such as one built from project references.</remarks>
 [Collection(PackageFixture.Collection)]
-public sealed class ShopTests(PackageFixture outside)
+public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
 {
     private const int Port = 5000, Nodes = 3;
-    private readonly List<Process> _processes = [];
+    private readonly List<LaunchedProcess> _processes = [];
+    private readonly ConcurrentQueue<string> _log = new();
 
     [BrowserOnHostsFact]
     public async Task Cart_additions_and_removals_on_both_sides_of_a_partition_are_merged()
@@ -22,9 +25,9 @@ public sealed class ShopTests(PackageFixture outside)
         {
             for (var node = 0; node < Nodes; node++) StartNode(bed, node);
             using var http = new HttpClient(bed.HttpHandler());
-            await Until(async () => await CountReachable(http, bed, 0) == Nodes && await CountReachable(http, bed, 2) == Nodes, "the nodes reach each other");
+            await Eventually("the nodes reach each other", async () => await CountReachable(http, bed, 0) == Nodes && await CountReachable(http, bed, 2) == Nodes);
             foreach (var side in (int[])[0, 1]) StartShop(bed, side, shop);
-            await Until(async () => await IsUp(http, bed, 0) && await IsUp(http, bed, 1), "both shops are healthy");
+            await Eventually("both shops are healthy", async () => await IsUp(http, bed, 0) && await IsUp(http, bed, 1));
 
             // A cart in the format of the sample's first version, with one item of honey.
             const string legacyCart = """{"lines":{"0195f0a8-7d4e-7000-8000-000000000001":"honey","0195f0a8-7d4e-7000-8000-000000000002":null}}""";
@@ -53,10 +56,10 @@ public sealed class ShopTests(PackageFixture outside)
             await ann.Screenshot("shop-cut");
             bed.Switch.HealAll();
 
-            await Until(async () => await CountReachable(http, bed, 0) == Nodes, "the nodes reach each other again");
+            await Eventually("the nodes reach each other again", async () => await CountReachable(http, bed, 0) == Nodes);
             foreach (var page in (WatchedPage[])[ann, bob])
             {
-                await Until(async () =>
+                await Eventually("the cart has every added item and no removed one", async () =>
                 {
                     await page.Page.ReloadAsync();
                     await Assertions.Expect(page["cart"].GetByRole(AriaRole.Listitem).First).ToBeVisibleAsync();
@@ -64,7 +67,7 @@ public sealed class ShopTests(PackageFixture outside)
                     return cart.Contains("1 × bread", StringComparison.Ordinal) && cart.Contains("1 × honey", StringComparison.Ordinal)
                         && !cart.Contains("eggs", StringComparison.Ordinal)
                         && cart.Contains("2 × milk", StringComparison.Ordinal);
-                }, "the cart has every added item and no removed one");
+                });
                 Assert.Empty(page.Errors);
             }
 
@@ -72,18 +75,8 @@ public sealed class ShopTests(PackageFixture outside)
         }
         finally
         {
-            foreach (var process in _processes) process.Kill(entireProcessTree: true);
             foreach (var process in _processes) process.Dispose();
-        }
-    }
-
-    private static async Task Until(Func<Task<bool>> condition, string description)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {description}.");
-            await Task.Delay(100, CancellationToken.None);
+            output.WriteLine(string.Join('\n', _log));
         }
     }
 
@@ -158,6 +151,6 @@ public sealed class ShopTests(PackageFixture outside)
     private void Start(NamespaceTestbed bed, int host, string program, params string[] arguments)
     {
         var command = bed.Command(host, ["dotnet", program, .. arguments]);
-        _processes.Add(Process.Start(new ProcessStartInfo(command[0], command[1..]))!);
+        _processes.Add(new LaunchedProcess(command, line => _log.Enqueue($"{bed.Host(host)}: {line}")));
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
@@ -9,10 +10,8 @@ namespace Dynamo.Packages.Tests;
 /// cluster of another size.
 /// </summary>
 [Collection(PackageFixture.Collection)]
-public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
+public sealed class YearTests(PackageFixture outside, ITestOutputHelper output) : IAsyncLifetime
 {
-    // Only a failing test waits this long. Four nodes can take minutes to start on an overloaded machine.
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
     private readonly int _port = FreePorts.NextRow(3), _newPort = FreePorts.NextRow(3);
     private readonly List<InstalledNode> _nodes = [];
     private readonly TokenSender _sender = new("old-token");
@@ -31,11 +30,12 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
     public Task DisposeAsync()
     {
         foreach (var node in _nodes) node.Dispose();
+        output.WriteLine(Log);
         _sender.Dispose();
         return Task.CompletedTask;
     }
 
-    [Fact]
+    [UnixFact]
     public async Task No_request_fails_and_no_data_is_lost()
     {
         Write("token", "old-token");
@@ -68,7 +68,7 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
         _sender.Token = "new-token";
         Write("key", "new-key", "old-key");
         await WaitForReloads(5);
-        await Until(() => Task.FromResult(load.Keys.All(key => load.Acknowledged(key) > 0)), "each key has been written");
+        await Eventually("each key has been written", () => load.Keys.All(key => load.Acknowledged(key) > 0));
         await WaitForRequests(load);
         Write("token", "new-token");
         await WaitForReloads(6);
@@ -118,12 +118,12 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
 
     private Task<string> Dynamo(params string[] arguments) => outside.Run(Path.Combine(_installed, "bin", "dynamo"), arguments);
 
-    private Task WaitForReloads(int secrets) => Until(() => Task.FromResult(_nodes.TrueForAll(node => node.SecretReloads >= secrets)), $"every node has reloaded {secrets} files");
+    private Task WaitForReloads(int secrets) => Eventually($"every node has reloaded {secrets} files", () => _nodes.TrueForAll(node => node.SecretReloads >= secrets));
 
     private Task WaitForRequests(HttpLoad load)
     {
         var enough = load.Now.Done + 60;
-        return Until(() => Task.FromResult(load.Now.Done >= enough || !load.Now.Failures.IsEmpty), "requests are answered");
+        return Eventually("requests are answered", () => load.Now.Done >= enough || !load.Now.Failures.IsEmpty);
     }
 
     private async Task WhenAllAreReady(string[] urls)
@@ -131,7 +131,8 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
         using var http = new HttpClient(_sender, disposeHandler: false) { Timeout = TimeSpan.FromSeconds(30) };
         foreach (var url in urls)
         {
-            await Until(
+            await Eventually(
+                $"{url} reaches the others",
                 async () =>
                 {
                     try
@@ -143,18 +144,7 @@ public sealed class YearTests(PackageFixture outside) : IAsyncLifetime
                     {
                         return false;
                     }
-                },
-                $"{url} reaches the others");
-        }
-    }
-
-    private async Task Until(Func<Task<bool>> condition, string description)
-    {
-        using var timeout = new CancellationTokenSource(Timeout);
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, string.Create(CultureInfo.InvariantCulture, $"Timed out waiting until {description}.\n{Log}"));
-            await Task.Delay(200, CancellationToken.None);
+                });
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Text;
@@ -6,6 +5,7 @@ using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Faults;
 using Dynamo.Core;
+using Dynamo.Testing;
 
 namespace Dynamo.Chaos;
 
@@ -28,7 +28,7 @@ internal sealed class Fleet : IDisposable
     private readonly Testbed _bed;
     private readonly string _program;
     private readonly string _logs;
-    private readonly Process?[] _processes;
+    private readonly LaunchedProcess?[] _processes;
     private readonly SmallDisk[] _disks;
     private readonly HttpClient _http;
 
@@ -45,7 +45,7 @@ internal sealed class Fleet : IDisposable
         (_bed, _program, _logs) = (bed, program, logs);
         int[] all = [.. Enumerable.Range(0, nodes)];
         Clusters = linkedNodes == 0 ? [all] : [all[..^linkedNodes], all[^linkedNodes..]];
-        _processes = new Process?[nodes];
+        _processes = new LaunchedProcess?[nodes];
         ClockOffsets = new TimeSpan[nodes];
         _disks = [.. Enumerable.Range(0, nodes).Select(i => new SmallDisk(Path.Combine(root, Testbed.NameOf(i)), diskMegabytes))];
         _http = new HttpClient(bed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(5) };
@@ -94,16 +94,7 @@ internal sealed class Fleet : IDisposable
     {
         _processes[node]?.Dispose();
         var command = _bed.Command(node, [.. ClockSkewFault.Prefix(ClockOffsets[node]), "dotnet", .. Arguments(node)]);
-        var process = new Process
-        {
-            StartInfo = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardOutput = true, RedirectStandardError = true },
-        };
-        process.OutputDataReceived += (_, line) => AppendLog(node, line.Data);
-        process.ErrorDataReceived += (_, line) => AppendLog(node, line.Data);
-        process.Start();
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
-        _processes[node] = process;
+        _processes[node] = new LaunchedProcess(command, line => AppendLog(node, line));
     }
 
     /// <summary>The paused node, or null if there is none.</summary>
@@ -130,20 +121,10 @@ internal sealed class Fleet : IDisposable
     }
 
     /// <summary>Kills a node with SIGKILL.</summary>
-    public async Task Kill(int node)
-    {
-        if (!IsAlive(node)) return;
-        _processes[node]!.Kill();
-        await _processes[node]!.WaitForExitAsync();
-    }
+    public Task Kill(int node) => _processes[node]?.Kill() ?? Task.CompletedTask;
 
     /// <summary>Stops a node gracefully and returns its exit code.</summary>
-    public async Task<int> Terminate(int node)
-    {
-        Signal(node, Kernel.SigTerm);
-        await _processes[node]!.WaitForExitAsync().WaitAsync(StartTimeout);
-        return _processes[node]!.ExitCode;
-    }
+    public Task<int> Terminate(int node) => _processes[node]!.Terminate().WaitAsync(StartTimeout);
 
     /// <summary>Waits until all nodes serve, and each reaches all of its cluster.</summary>
     public async Task WhenConnected(CancellationToken cancel)
@@ -300,21 +281,13 @@ internal sealed class Fleet : IDisposable
     /// <summary>Kills the remaining processes and unmounts the disks.</summary>
     public void Dispose()
     {
-        for (var node = 0; node < Count; node++)
-        {
-            if (!IsAlive(node)) continue;
-            _processes[node]!.Kill();
-            _processes[node]!.WaitForExit(5_000);
-        }
-
         foreach (var process in _processes) process?.Dispose();
         foreach (var disk in _disks) disk.Dispose();
         _http.Dispose();
     }
 
-    private void AppendLog(int node, string? line)
+    private void AppendLog(int node, string line)
     {
-        if (line is null) return;
         lock (_disks[node])
             File.AppendAllText(LogOf(node), string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
     }
@@ -346,6 +319,6 @@ internal sealed class Fleet : IDisposable
             "dynamo.anti-entropy.after-return=5s",
             .. Settings,
         ];
-        return [_program, .. settings.SelectMany(static setting => (string[])["-D", setting])];
+        return [_program, .. LaunchedProcess.NodeArguments(settings)];
     }
 }

@@ -125,8 +125,8 @@ public sealed class DynamoClientInterfaceTests(SharedCluster shared) : IClassFix
         await using var cluster = SharedCluster.Start(nodes: 5);
         await using var dynamo = cluster.Connect();
         cluster.Partition(["node1"], ["node2", "node3", "node4", "node5"]);
-        await Actors.Testing.LoopbackCluster.Until(
-            () => !cluster.Nodes.Skip(1).Any(other => cluster["node1"].CanReach(other.Name)), "node1 is isolated");
+        await Eventually(
+            "node1 is isolated", () => !cluster.Nodes.Skip(1).Any(other => cluster["node1"].CanReach(other.Name)));
         var one = new Core.GetOptions { R = Core.QuorumSize.One };
         var reads = await dynamo.GetMany("orders", Enumerable.Range(0, 30).Select(static i => $"k{i}"), one);
         var key = reads.First(static read => read.IsWithoutOwners).Key.NameText;

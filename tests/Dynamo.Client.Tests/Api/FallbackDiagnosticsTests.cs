@@ -23,15 +23,15 @@ public sealed class FallbackDiagnosticsTests
         var (client, health) =
             (provider.GetRequiredService<DynamoClient>(), provider.GetRequiredService<HealthCheckService>());
 
-        await LoopbackCluster.Until(() => client.Get("b", "k").Result.IsSuccess, "the fallback cluster responds");
+        await Eventually("the fallback cluster responds", () => client.Get("b", "k").Result.IsSuccess);
         var degraded = (await health.CheckHealthAsync()).Entries["dynamo"];
         Assert.Equal(HealthStatus.Degraded, degraded.Status);
         Assert.Contains("fallback cluster", degraded.Description, StringComparison.Ordinal);
-        await LoopbackCluster.Until(() => log.Count("Switched to the fallback") == 1, "the switch is logged");
+        await Eventually("the switch is logged", () => log.Count("Switched to the fallback") == 1);
 
         await primary.StartAll();
-        await LoopbackCluster.Until(() => log.Count("Switched back") == 1, "the switch back is logged");
-        await LoopbackCluster.Until(() => health.CheckHealthAsync().Result.Status == HealthStatus.Healthy, "healthy");
+        await Eventually("the switch back is logged", () => log.Count("Switched back") == 1);
+        await Eventually("healthy", () => health.CheckHealthAsync().Result.Status == HealthStatus.Healthy);
     }
 
     private static string ContactOf(LoopbackCluster cluster) =>

@@ -49,10 +49,10 @@ public sealed class TlsDiagnosticsTests : IDisposable
         });
 
         var message = "";
-        await LoopbackCluster.Until(
+        await Eventually(
+            "the client reports the contact's error",
             () => (message = client.Get("b", "k").Result.Outcome.Message)
-                .Contains(akka.Host, StringComparison.Ordinal),
-            "the client reports the contact's error");
+                .Contains(akka.Host, StringComparison.Ordinal));
         Assert.Contains("TLS", message, StringComparison.Ordinal);
     }
 }

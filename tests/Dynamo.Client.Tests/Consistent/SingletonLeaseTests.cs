@@ -49,24 +49,24 @@ public sealed class SingletonLeaseTests(ConsistentCluster shared) : IClassFixtur
         using var right = Start("right", rightClient, events);
         var (leftNode, rightNode) = (Cluster.Get(left), Cluster.Get(right));
         leftNode.Join(leftNode.SelfAddress);
-        await Until(() => !events.IsEmpty, "the singleton starts");
+        await Eventually("the singleton starts", () => !events.IsEmpty);
         rightNode.Join(leftNode.SelfAddress);
-        await Until(() => rightNode.SelfMember.Status == MemberStatus.Up, "the second member is up");
+        await Eventually("the second member is up", () => rightNode.SelfMember.Status == MemberStatus.Up);
 
         // Each side downs the other, so each becomes a cluster of its own and tries to run the singleton.
         await Blackhole(left, rightNode.SelfAddress);
         await Blackhole(right, leftNode.SelfAddress);
-        await Until(
-            () => leftNode.State.Unreachable.Count == 1 && rightNode.State.Unreachable.Count == 1,
-            "each member finds the other unreachable");
+        await Eventually(
+            "each member finds the other unreachable",
+            () => leftNode.State.Unreachable.Count == 1 && rightNode.State.Unreachable.Count == 1);
         leftNode.Down(rightNode.SelfAddress);
         rightNode.Down(leftNode.SelfAddress);
-        await Until(() => ObservedLease.Denials >= 3 || events.Count > 1, "the right side requests the lease");
+        await Eventually("the right side requests the lease", () => ObservedLease.Denials >= 3 || events.Count > 1);
         Assert.Equal(["left started"], events);
 
         // Now the holder is on the minority side of the store too.
         shared.Cluster.Partition(["node1"], ["node2", "node3"]);
-        await Until(() => events.Contains("right started"), "the right side takes over");
+        await Eventually("the right side takes over", () => events.Contains("right started"));
         Assert.Equal(["left started", "left stopped", "right started"], events);
     }
 

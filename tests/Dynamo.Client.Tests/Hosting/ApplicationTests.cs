@@ -38,7 +38,7 @@ public sealed class ApplicationTests : IAsyncLifetime
         Assert.Equal("made", await browser.GetStringAsync(At(first, "/cached/made")));
         // HybridCache writes to the distributed cache after it has returned the value.
         var cache = second.Services.GetRequiredService<IDistributedCache>();
-        await LoopbackCluster.Until(() => cache.Get("one") is not null, "the cache entry is stored");
+        await Eventually("the cache entry is stored", () => cache.Get("one") is not null);
         Assert.Equal("Healthy", await browser.GetStringAsync(At(first, "/health")));
 
         await _nodes.Kill(1);
@@ -62,8 +62,8 @@ public sealed class ApplicationTests : IAsyncLifetime
     {
         var key = Key.Of("data-protection", "keys");
         Assert.Equal("", await _nodes[1].SetProperties(key.Bucket, new BucketProperties { NVal = 1 }));
-        await LoopbackCluster.Until(
-            () => Enumerable.Range(1, 3).All(node => _nodes[node].View.PropertiesOf(key.Bucket).NVal == 1), "all nodes have the property");
+        await Eventually(
+            "all nodes have the property", () => Enumerable.Range(1, 3).All(node => _nodes[node].View.PropertiesOf(key.Bucket).NVal == 1));
         await using var application = await Start();
         var keys = application.Services.GetRequiredService<IKeyManager>();
         keys.CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));

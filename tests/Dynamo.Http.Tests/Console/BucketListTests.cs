@@ -21,8 +21,8 @@ public sealed class BucketListTests(ConsoleFixture fixture) : BrowserTest(fixtur
             return route.ContinueAsync();
         });
         await page.Go(cluster["node1"].Url, "keys");
-        await World.Until(
-            () => Task.FromResult(requests.Count(static r => r == "/admin/node") > 2), "the page has polled");
+        await Eventually(
+            "the page has polled", () => requests.Count(static r => r == "/admin/node") > 2);
         await page["key-result"].GetByRole(AriaRole.Link, new() { Name = "browsed" }).ClickAsync();
         await Expect(page["head-found"]).ToHaveTextAsync("8 keys");
         Assert.Single(requests, "/admin/buckets");

@@ -32,7 +32,7 @@ public sealed class ConsistentTypeTests(ConsoleFixture fixture) : BrowserTest(fi
         var (port, key) = (cluster["node1"].Port, Key.Of("accounts", "users", "ann"));
         var properties = new BucketProperties { Consistent = true };
         Assert.Equal("", await port.SetProperties(TypedBucket.OfType("accounts"), properties));
-        await World.Until(async () => await cluster["node1"].Get(key) is NotFound, "the type serves requests");
+        await Eventually("the type serves requests", async () => await cluster["node1"].Get(key) is NotFound);
         var page = await Open();
         var value = page.Page.Locator(".sibling pre");
         await page.Go(cluster["node1"].Url, "keys/users/ann?type=accounts");

@@ -28,7 +28,7 @@ public sealed class KeyTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Expect(siblings.Locator("pre")).ToHaveTextAsync("bread");
         await Expect(siblings).ToContainTextAsync("text/plain; charset=utf-8");
         foreach (var member in cluster.Nodes)
-            await World.Until(async () => await World.LocalValues(member, "carts", "alice") is ["bread"], $"{member.Name} holds only bread");
+            await Eventually($"{member.Name} holds only bread", async () => await World.LocalValues(member, "carts", "alice") is ["bread"]);
         Assert.Empty(page.Errors);
     }
 
@@ -48,7 +48,7 @@ public sealed class KeyTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Expect(page.Page.Locator(".sibling pre")).ToHaveTextAsync("tea and jam, grün");
         await Expect(page.Page.Locator(".sibling")).ToContainTextAsync("Meta OwnerBøb");
         foreach (var member in cluster.Nodes)
-            await World.Until(async () => await World.LocalValues(member, "carts", "bob") is ["tea and jam, grün"], $"{member.Name} holds the merge");
+            await Eventually($"{member.Name} holds the merge", async () => await World.LocalValues(member, "carts", "bob") is ["tea and jam, grün"]);
 
         // A concurrent put survives the delete, whose context covers only what the page has shown.
         await World.Put(cluster["node1"], "carts", "bob", "honey");
@@ -73,7 +73,7 @@ public sealed class KeyTests(ConsoleFixture fixture) : BrowserTest(fixture)
         // Isolate one owner and one fallback from the node that serves the page.
         var here = cluster[list[0].Name];
         cluster.Partition([list[0].Name, list[2].Name, list[3].Name], [list[1].Name, list[4].Name]);
-        await World.Until(() => Task.FromResult(!here.CanReach(list[1]) && !here.CanReach(list[4])), "the partition is detected");
+        await Eventually("the partition is detected", () => !here.CanReach(list[1]) && !here.CanReach(list[4]));
         var page = await Open();
         await page.Go(here.Url, "keys/b/k");
         var chain = page.Page.Locator(".chain li");

@@ -139,8 +139,8 @@ public sealed class MembershipTests(ConsoleFixture fixture) : BrowserTest(fixtur
         (await client.PostAsync(new Uri("/admin/cluster/join", UriKind.Relative), join)).EnsureSuccessStatusCode();
         (await client.PostAsync(new Uri("/admin/cluster/commit", UriKind.Relative), null)).EnsureSuccessStatusCode();
         // Isolate node4 too, or it would relay gossip between the two sides.
-        await World.Until(
-            () => Task.FromResult(cluster.Nodes.Any(static node => node.Name.Name == "node4")), "node4 has started");
+        await Eventually(
+            "node4 has started", () => cluster.Nodes.Any(static node => node.Name.Name == "node4"));
         cluster.Partition(["node1", "node2"], ["node3"], ["node4"]);
         // An embedded cluster starts joining nodes itself. Fake a process that was never started and has no address.
         await page.Page.RouteAsync("**/admin/cluster", static async route =>

@@ -114,17 +114,17 @@ public sealed class OutsideTests(ConsoleFixture fixture) : BrowserTest(fixture)
         var polls = 0;
         page.Page.Request += (_, request) => { if (request.Url.EndsWith("/stats", StringComparison.Ordinal)) Interlocked.Increment(ref polls); };
         await page.Go(cluster["node1"].Url);
-        await World.Until(() => Task.FromResult(polls == 1), "the page polls once");
+        await Eventually("the page polls once", () => polls == 1);
         await Expect(page["pulse"]).ToHaveTextAsync("live");
         await page.Page.Clock.RunForAsync(2000);
-        await World.Until(() => Task.FromResult(polls == 2), "it polls again after two seconds");
+        await Eventually("it polls again after two seconds", () => polls == 2);
 
         await Hide(page, true);
         var before = polls;
         await page.Page.Clock.RunForAsync(60_000);
         Assert.Equal(before, polls);
         await Hide(page, false);
-        await World.Until(() => Task.FromResult(polls == before + 1), "it polls as soon as it is visible again");
+        await Eventually("it polls as soon as it is visible again", () => polls == before + 1);
     }
 
     [BrowserFact]

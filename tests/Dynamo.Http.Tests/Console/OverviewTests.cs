@@ -39,7 +39,7 @@ public sealed class OverviewTests(ConsoleFixture fixture) : BrowserTest(fixture)
         var expiry = DateTimeOffset.UtcNow.AddDays(10.2);
         cluster["node2"].Port.ReportCertificate(new CertificateExpiry(CertificateExpiry.Http, "CN=node2", expiry));
         cluster.Kill("node3");
-        await World.Until(() => Task.FromResult(!cluster["node2"].CanReach(cluster["node3"].Name)), "node3 is down");
+        await Eventually("node3 is down", () => !cluster["node2"].CanReach(cluster["node3"].Name));
         for (var i = 0; i < 12; i++) await World.Put(cluster["node2"], "b", $"k{i}", "v");
         var page = await Open();
         await page.Go(cluster["node1"].Url);

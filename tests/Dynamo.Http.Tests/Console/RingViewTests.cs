@@ -91,7 +91,7 @@ public sealed class RingViewTests(ConsoleFixture fixture) : BrowserTest(fixture)
             cluster["node1"].Port.Ring.Share(cluster["node3"].Name), await page.Page.Locator("#segments path.down").CountAsync());
         // All three nodes own every key, so each put leaves a hint for the unreachable one.
         for (var i = 0; i < 12; i++) await World.Put(cluster["node1"], "carts", $"k{i}", "v");
-        await World.Until(async () => (await cluster["node1"].Port.Status()).Hints.Values.Sum() > 0, "node1 keeps a hint");
+        await Eventually("node1 keeps a hint", async () => (await cluster["node1"].Port.Status()).Hints.Values.Sum() > 0);
         await Expect(page["coming"].Locator("li[data-key='node3'] b")).Not.ToHaveTextAsync("0");
         await page.Screenshot("partition");
 

@@ -42,17 +42,6 @@ internal static class World
         ];
     }
 
-    /// <summary>Waits for a condition, and fails with its description on timeout.</summary>
-    public static async Task Until(Func<Task<bool>> condition, string what)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"Timed out waiting until {what}.");
-            await Task.Delay(20, CancellationToken.None);
-        }
-    }
-
     /// <summary>The row of a node in the table of nodes.</summary>
     public static ILocator Row(WatchedPage page, string node) => page.Page.Locator($"#nodes tr[data-key='{node}']");
 

@@ -39,7 +39,7 @@ public sealed class TimeoutTests : IAsyncLifetime
         for (var isWhole = true; ; isWhole = false)
         {
             await wire.Send(get.AsMemory(0, sent));
-            await Until(() => _time.Waiting > 0);
+            await Eventually(() => _time.Waiting > 0);
             await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
             if (!isWhole) break;
             _time.Step(TimeSpan.FromSeconds(59));
@@ -99,7 +99,7 @@ public sealed class TimeoutTests : IAsyncLifetime
         using var wire = new Wire(_riak.Port);
         const int requests = 100;
         for (var i = 0; i < requests; i++) await wire.Send(Wire.Frame(MessageCodes.Get, Get));
-        await Until(() => _time.Waiting > 0);
+        await Eventually(() => _time.Waiting > 0);
         await other.Request(MessageCodes.Get, Get, RpbGetResp.Parser);
         await PassMinutes();
         var read = 0;
@@ -112,7 +112,7 @@ public sealed class TimeoutTests : IAsyncLifetime
     private async Task AssertTimesOut(Wire wire)
     {
         var response = ReadOrNull(wire);
-        await Until(() =>
+        await Eventually(() =>
         {
             _time.Step(TimeSpan.FromSeconds(60));
             return response.IsCompleted;
@@ -141,11 +141,5 @@ public sealed class TimeoutTests : IAsyncLifetime
         {
             return null;
         }
-    }
-
-    private static async Task Until(Func<bool> condition)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!condition()) await Task.Delay(5, limit.Token);
     }
 }

@@ -1,15 +1,16 @@
 using Dynamo.Prerequisites;
+using Xunit.Abstractions;
 
 namespace Dynamo.Hosts.Tests;
 
 /// <summary>A client with default settings on a host that accepts no inbound connections.</summary>
 [Collection(nameof(Network))]
-public sealed class ClientHostTests
+public sealed class ClientHostTests(ITestOutputHelper output)
 {
     [HostsFact]
     public async Task A_client_survives_node_crashes_and_address_changes_without_listening_on_a_port()
     {
-        using var cluster = new Cluster();
+        using var cluster = new Cluster(output);
         await cluster.Start();
         var client = cluster.Client("dynamo");
         Assert.Equal("Stored", await client("put cart milk"));
@@ -39,7 +40,7 @@ public sealed class ClientHostTests
     [HostsFact]
     public async Task Requests_go_through_a_published_port_if_it_is_the_only_route()
     {
-        using var cluster = new Cluster();
+        using var cluster = new Cluster(output);
         await cluster.Start();
         cluster.Publish(19_001, node: 1);
         cluster.Network.BlockForwarding(Cluster.ClientHost);

@@ -1,18 +1,21 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using Dynamo.Testing;
+using Xunit.Abstractions;
 
 namespace Dynamo.Hosts.Tests;
 
 /// <summary>Three nodes with default settings on hosts 1 to 3, and a client on host 4.</summary>
-internal sealed class Cluster : IDisposable
+/// <param name="testOutput">Receives the logs at the end, or null.</param>
+internal sealed class Cluster(ITestOutputHelper? testOutput = null) : IDisposable
 {
     public const int Nodes = 3, ClientHost = Nodes + 1;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "Dynamo.Node.Tests.dll");
     private static readonly string Node = BuildOutput("Dynamo.Node", "Dynamo.Node.dll"), Tool = BuildOutput("Dynamo.Cli", "dynamo.dll");
 
-    private readonly ConcurrentDictionary<string, Process> _processes = new();
+    private readonly ConcurrentDictionary<string, LaunchedProcess> _processes = new();
     private readonly ConcurrentQueue<string> _log = new();
 
     public Network Network { get; } = new(ClientHost);
@@ -59,7 +62,7 @@ internal sealed class Cluster : IDisposable
         string[] program = Clocks.TryGetValue(host, out var ahead) ? [Program, "node", ahead.ToString("c", CultureInfo.InvariantCulture)] : [Node];
         Launch(
             process,
-            Network.On(Network.NameOf(host), ["sh", "-c", $"ulimit -n {Files}; exec \"$@\"", "sh", "dotnet", .. program, .. settings.SelectMany(static s => (string[])["-D", s])]),
+            Network.On(Network.NameOf(host), ["sh", "-c", $"ulimit -n {Files}; exec \"$@\"", "sh", "dotnet", .. program, .. LaunchedProcess.NodeArguments(settings)]),
             line => _ = line.Contains(" listening on ", StringComparison.Ordinal) && started.TrySetResult());
         await started.Task.WaitAsync(Timeout);
     }
@@ -67,10 +70,12 @@ internal sealed class Cluster : IDisposable
     /// <summary>Runs the CLI on a host and returns its standard output followed by its standard error.</summary>
     public async Task<string> RunCli(int host, params string[] command)
     {
-        using var process = Process.Start(Network.On(Network.NameOf(host), ["dotnet", Tool, .. command]))!;
-        process.StandardInput.Close();
-        var output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()).WaitAsync(Timeout);
-        return string.Concat(output);
+        ConcurrentQueue<string> output = [], errors = [];
+        using var process = new LaunchedProcess(
+            Network.On(Network.NameOf(host), ["dotnet", Tool, .. command]), output.Enqueue, errors.Enqueue);
+        process.Input.Close();
+        await process.Exited.WaitAsync(Timeout);
+        return string.Concat(output.Concat(errors).Select(static line => line + '\n'));
     }
 
     /// <summary>Kills a process with SIGKILL.</summary>
@@ -78,8 +83,7 @@ internal sealed class Cluster : IDisposable
     {
         if (!_processes.TryRemove(name, out var process)) return;
         // "ip netns exec" replaces itself with the program, so this kills the program.
-        process.Kill();
-        await process.WaitForExitAsync();
+        await process.Kill();
         process.Dispose();
     }
 
@@ -104,8 +108,8 @@ internal sealed class Cluster : IDisposable
 
         return async request =>
         {
-            await process.StandardInput.WriteLineAsync(request);
-            await process.StandardInput.FlushAsync();
+            await process.Input.WriteLineAsync(request);
+            await process.Input.FlushAsync();
             return await Task.Run(
                 () => responses.TryTake(out var response, Timeout) ? response : throw new TimeoutException(Log));
         };
@@ -131,28 +135,21 @@ internal sealed class Cluster : IDisposable
     public void Dispose()
     {
         foreach (var name in _processes.Keys) Kill(name).GetAwaiter().GetResult();
+        testOutput?.WriteLine(Log);
         Network.Dispose();
     }
 
     private static string BuildOutput(string project, string program) => Path.Combine(
         AppContext.BaseDirectory.Replace(Path.Combine("tests", "Dynamo.Node.Tests"), Path.Combine("src", project), StringComparison.Ordinal), program);
 
-    private Process Launch(string name, ProcessStartInfo start, Action<string> onOutput)
-    {
-        start.Environment["DOTNET_TieredPGO"] = "0";
-        var process = Process.Start(start)!;
-        process.OutputDataReceived += (_, output) => OnLine(output.Data, onOutput);
-        process.ErrorDataReceived += (_, output) => OnLine(output.Data, static _ => { });
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
-        _processes[name] = process;
-        return process;
-
-        void OnLine(string? line, Action<string> callback)
-        {
-            if (line is null) return;
-            _log.Enqueue($"{name}: {line}");
-            callback(line);
-        }
-    }
+    private LaunchedProcess Launch(string name, string[] command, Action<string> onOutput) =>
+        _processes[name] = new LaunchedProcess(
+            command,
+            line =>
+            {
+                _log.Enqueue($"{name}: {line}");
+                onOutput(line);
+            },
+            line => _log.Enqueue($"{name}: {line}"),
+            [new("DOTNET_TieredPGO", "0")]);
 }

@@ -32,12 +32,7 @@ internal sealed class Network : IDisposable
     public static string Gateway(int host) => $"10.88.{host}.1";
 
     /// <summary>Returns the start info that runs a program on a host.</summary>
-    public ProcessStartInfo On(string host, params string[] command) => new("ip", ["netns", "exec", host, .. command])
-    {
-        RedirectStandardInput = true,
-        RedirectStandardOutput = true,
-        RedirectStandardError = true,
-    };
+    public string[] On(string host, params string[] command) => ["ip", "netns", "exec", host, .. command];
 
     public string NameOf(int host) => $"{_prefix}{host}";
 

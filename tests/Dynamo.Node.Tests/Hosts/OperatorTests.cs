@@ -3,14 +3,18 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Dynamo.Prerequisites;
+using Xunit.Abstractions;
 
 namespace Dynamo.Hosts.Tests;
 
 /// <summary>Nodes on separate hosts: misdirected requests, rejected peers, clock skew and connection limits.</summary>
 [TestCaseOrderer("Dynamo.Hosts.Tests.ByName", "Dynamo.Node.Tests")]
 [Collection(nameof(Network))]
-public sealed class OperatorTests(MultiHostFixture nodes) : IClassFixture<MultiHostFixture>
+public sealed class OperatorTests(MultiHostFixture nodes, ITestOutputHelper output)
+    : IClassFixture<MultiHostFixture>, IDisposable
 {
+    public void Dispose() => output.WriteLine(nodes.Cluster.Log);
+
     private const int IdleConnections = 1400;
 
     [HostsFact]

@@ -1,7 +1,6 @@
-using System.Diagnostics;
 using System.Threading.Channels;
 using Dynamo.Cli.Up;
-using Dynamo.Platform;
+using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
@@ -9,7 +8,7 @@ namespace Dynamo.Bench.Processes;
 internal sealed class ChildProcess : IAsyncDisposable
 {
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
-    private readonly Process _process;
+    private readonly LaunchedProcess _process;
     private readonly StreamWriter _log;
     private readonly Channel<string> _output = Channel.CreateUnbounded<string>();
     private readonly string _logPath;
@@ -20,21 +19,9 @@ internal sealed class ChildProcess : IAsyncDisposable
         Name = name;
         _logPath = Path.Combine(env.Logs, name + ".log");
         _log = new StreamWriter(_logPath, append: true) { AutoFlush = true };
-        _process = new Process
-        {
-            StartInfo = new ProcessStartInfo(command[0], command.Skip(1))
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            },
-        };
-        if (variable is { } set) _process.StartInfo.Environment[set.Name] = set.Value;
-        _process.OutputDataReceived += (_, line) => Keep(line.Data, isKept: !isQuiet);
-        _process.ErrorDataReceived += (_, line) => Keep(line.Data, isKept: false);
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        _process = new LaunchedProcess(
+            command, line => Keep(line, isKept: !isQuiet), line => Keep(line, isKept: false),
+            variable is { } set ? [new(set.Name, set.Value)] : null);
         _ = End();
     }
 
@@ -48,14 +35,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     public bool HasCrashed => _process.HasExited && !_isEnding;
 
     /// <summary>The CPU time used so far, or zero after the process has exited.</summary>
-    public TimeSpan Processor
-    {
-        get
-        {
-            _process.Refresh();
-            return _process.HasExited ? TimeSpan.Zero : _process.TotalProcessorTime;
-        }
-    }
+    public TimeSpan Processor => _process.ProcessorTime;
 
     /// <summary>Starts a .NET assembly or a native program.</summary>
     /// <param name="name">The name used in messages and for the log file.</param>
@@ -73,7 +53,7 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     /// <summary>Writes a line to the process's standard input.</summary>
     /// <exception cref="BenchException">The process has exited.</exception>
-    public Task Send(string line) => HasCrashed ? throw Lost() : _process.StandardInput.WriteLineAsync(line);
+    public Task Send(string line) => HasCrashed ? throw Lost() : _process.Input.WriteLineAsync(line);
 
     /// <summary>Waits for the next output line that matches a predicate.</summary>
     /// <exception cref="BenchException">The process exited or the timeout elapsed.</exception>
@@ -97,14 +77,13 @@ internal sealed class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>Creates the exception that reports an unexpected exit.</summary>
-    public BenchException Lost() => new($"{Name} exited unexpectedly with code {_process.ExitCode}; its output is in {_logPath}.");
+    public BenchException Lost() => new($"{Name} exited unexpectedly with code {_process.Exited.Result}; its output is in {_logPath}.");
 
     /// <summary>Kills the process.</summary>
     public async Task Kill()
     {
         _isEnding = true;
-        if (!_process.HasExited) _process.Kill(entireProcessTree: true);
-        await _process.WaitForExitAsync();
+        await _process.Kill(includeChildren: true);
     }
 
     /// <summary>Stops the process by closing its input and signalling it, and kills it if that fails.</summary>
@@ -113,9 +92,8 @@ internal sealed class ChildProcess : IAsyncDisposable
         _isEnding = true;
         try
         {
-            _process.StandardInput.Close();
-            Signals.Terminate(_process);
-            await _process.WaitForExitAsync().WaitAsync(StopTimeout);
+            _process.Input.Close();
+            await _process.Terminate().WaitAsync(StopTimeout);
         }
         catch (Exception fault) when (fault is TimeoutException or IOException)
         {
@@ -130,9 +108,8 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
-    private void Keep(string? line, bool isKept)
+    private void Keep(string line, bool isKept)
     {
-        if (line is null) return;
         lock (_log)
             if (!_isClosed) _log.WriteLine(line);
         if (isKept) _output.Writer.TryWrite(line);
@@ -141,7 +118,7 @@ internal sealed class ChildProcess : IAsyncDisposable
     // Completes only after all output has been read.
     private async Task End()
     {
-        await _process.WaitForExitAsync();
+        await _process.Exited;
         _output.Writer.TryComplete();
     }
 }

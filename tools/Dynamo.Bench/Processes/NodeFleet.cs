@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using Dynamo.Chaos.Beds;
+using Dynamo.Testing;
 
 namespace Dynamo.Bench.Processes;
 
@@ -79,7 +80,7 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(
             Testbed.NameOf(node), _place,
-            _bed.Command(node, [_place.Host, _place.Programs.Node, .. settings.SelectMany(static s => (string[])["-D", s])]), isQuiet: true);
+            _bed.Command(node, [_place.Host, _place.Programs.Node, .. LaunchedProcess.NodeArguments(settings)]), isQuiet: true);
     }
 
     /// <summary>Kills a node's process.</summary>

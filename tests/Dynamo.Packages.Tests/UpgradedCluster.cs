@@ -1,0 +1,64 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Dynamo.Testing;
+using Xunit.Abstractions;
+
+namespace Dynamo.Packages.Tests;
+
+/// <summary>Three node processes on loopback, each of which can be started with any version.</summary>
+internal sealed class UpgradedCluster(string folder, ITestOutputHelper output) : IDisposable
+{
+    public const int Nodes = 3;
+    private readonly LaunchedProcess?[] _nodes = new LaunchedProcess?[Nodes];
+    private readonly ConcurrentQueue<string> _log = new();
+    private readonly int _port = FreePorts.NextRow(Nodes);
+
+    public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(30) };
+
+    public string[] Contacts => [RemoteAddressOf(0), RemoteAddressOf(1)];
+
+    public Uri Url(int node, string path) => new($"http://127.0.0.1:{_port + node}{path}");
+
+    /// <summary>Starts a node on its data directory, after killing its process if that is still running.</summary>
+    public void Start(int node, string program)
+    {
+        var members = Enumerable.Range(0, Nodes).Select(i => $"\"node{i + 1}@{RemoteAddressOf(i)}\"");
+        var arguments = LaunchedProcess.NodeArguments(
+            $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
+            $"dynamo.storage.folder={Path.Combine(folder, $"upgraded{_port + node}")}",
+            $"dynamo.cluster.members=[{string.Join(',', members)}]");
+        _nodes[node]?.Dispose();
+        _nodes[node] = new LaunchedProcess(["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"));
+    }
+
+    /// <summary>Stops a node with SIGTERM, and returns its exit code.</summary>
+    public Task<int> Terminate(int node) => _nodes[node]!.Terminate().WaitAsync(DefaultLimit);
+
+    public async Task<bool> IsFullyConnected()
+    {
+        try
+        {
+            for (var node = 0; node < Nodes; node++)
+            {
+                using var status = JsonDocument.Parse(await Http.GetStringAsync(Url(node, "/admin/cluster")));
+                var members = status.RootElement.GetProperty("members").EnumerateArray();
+                if (members.Count(static m => m.GetProperty("reachable").GetBoolean()) < Nodes) return false;
+            }
+
+            return true;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var node in _nodes) node?.Dispose();
+        Http.Dispose();
+        output.WriteLine(string.Join('\n', _log));
+    }
+
+    private string RemoteAddressOf(int node) => $"127.0.0.1:{_port + 10_000 + node}";
+}
