@@ -93,6 +93,8 @@ public class WireTagTests
         Message[] local =
         [
             new RowsChanged([key]),
+            new BeginDrain(),
+            new PeerDisconnected(default),
             new CoordinateWrite(default, default, key, VersionVector.Empty, null, false, default),
             new CoordinateWriteReply(default, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""),
             new ReapCandidates(default, default),
