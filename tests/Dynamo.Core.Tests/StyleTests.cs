@@ -36,7 +36,10 @@ public class StyleTests
     public void Core_has_no_dependencies()
     {
         var core = Projects().Single(p => Path.GetFileName(p) == "Dynamo.Core.csproj");
-        Assert.Equal(["Microsoft.CodeAnalysis.BannedApiAnalyzers"], References(core));
+        Assert.Empty(References(core));
+        Assert.Equal(
+            ["Microsoft.CodeAnalysis.BannedApiAnalyzers", "Microsoft.CodeAnalysis.PublicApiAnalyzers"],
+            References(Path.Combine(Path.GetDirectoryName(core)!, "..", "Directory.Build.props")).Order());
         Assert.NotEmpty(File.ReadAllLines(Path.Combine(Path.GetDirectoryName(core)!, "BannedSymbols.txt")));
     }
 

@@ -1,14 +1,15 @@
 using System.Net;
+using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
 /// <summary>A node process on the akka-persistence engine whose heap is too small for the data it is sent.</summary>
 [Trait("Speed", "Slow")]
-public sealed class HeapLimitTests : IAsyncLifetime
+public sealed class HeapLimitTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int ValueBytes = 100_000, ValuesInHeap = 1000;
 
-    private readonly NodeProcesses _nodes = new(nodes: 1)
+    private readonly NodeProcesses _nodes = new(output, nodes: 1)
     {
         Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "0x6000000" },
     };

@@ -97,7 +97,7 @@ public class FormatLevelTests
     {
         var cluster = new VirtualCluster(3);
         // Simulates a future release that has activated an unknown level.
-        cluster.Deliver(Second, First, new FormatLevel(7, 7, false, 0).ToMessage());
+        cluster.Deliver(Second, First, new FormatLevel(FormatLevel.Newest + 1, FormatLevel.Newest + 1, false, 0).ToMessage());
         var response = Assert.IsType<NotReady>(cluster.Put(First, Key.Of("b", "k"), "v"));
         Assert.Contains("older version", response.Reason, StringComparison.Ordinal);
         Restart(cluster, First);

@@ -71,7 +71,7 @@ public class WireFuzzTests(ITestOutputHelper output)
     [InlineData("", "The input ends too early.")]
     [InlineData("01 056E6F646531 00", "The frame has format version 1; this node reads version 2.")]
     [InlineData("02 00 00", "The frame names no sender.")]
-    [InlineData("02 016F 01 C801", "No message has the tag 200.")]
+    [InlineData("02 016F 01 FA01", "No message has the tag 250.")]
     [InlineData("02 016F 01 0001", "No message has the tag 0.")]
     [InlineData("02 022F2F 00", "A node name is invalid.")]
     [InlineData("02 02C328 00", "A string is not valid UTF-8.")]
