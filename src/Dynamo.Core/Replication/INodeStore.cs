@@ -55,11 +55,6 @@ public interface INodeStore
     /// <remarks>Cheaper than <see cref="Scan"/>: it does not read bodies.</remarks>
     IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeys(PartitionId partition, string? bucket, Key? after, int limit);
 
-    /// <summary>Returns a page of a partition's keys in order, each with its record if that is cheap to read.</summary>
-    /// <remarks>Corrupt records are not skipped. They are null, like large ones, and must be read singly.</remarks>
-    internal IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(PartitionId partition, Key after, int limit) =>
-        [.. ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
-
     /// <summary>Returns a page of the keys that precede a key in its bucket, in descending order.</summary>
     /// <remarks>
     /// Corrupt records may be skipped, and only an empty page marks the end. The default implementation scans all the

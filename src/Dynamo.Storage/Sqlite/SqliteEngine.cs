@@ -13,7 +13,7 @@ namespace Dynamo.Storage;
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 5 (local persistence component) and 6.1 (object buffer).
 /// Differs: SQLite instead of Berkeley DB or MySQL, and the buffer is flushed continuously rather than periodically.
 /// </remarks>
-public sealed partial class SqliteEngine : IStorageEngine
+public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
 {
     /// <summary>The database's file name within the folder. The names of its logs start with it.</summary>
     public const string FileName = "store.db";
@@ -194,7 +194,7 @@ public sealed partial class SqliteEngine : IStorageEngine
     }
 
     // The records of the redo log are few, and are left to single reads.
-    IReadOnlyList<(Key Key, StoredRecord? Stored)> INodeStore.ScanAll(PartitionId partition, Key after, int limit)
+    IReadOnlyList<(Key Key, StoredRecord? Stored)> IRowScanner.ScanAll(PartitionId partition, Key after, int limit)
     {
         var range = new KeyRange(null, after);
         var pending = PendingRecords(partition, range);

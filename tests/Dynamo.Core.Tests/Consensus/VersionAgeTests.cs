@@ -136,6 +136,10 @@ public sealed class VersionAgeTests
         Renew();
         _cluster.Run(10);
 
+        // A voter holds the messages of a peer that has been silent, until the peer has reported its mark.
+        _cluster.Put(Owners[0], "awake", KeyOf("another"));
+        _cluster.Run(0.1);
+
         // Only this voter gets the other writes, so only its age is forgotten.
         var voter = Owners[2];
         var (row, partition) = (_cluster.RowAt(voter), Cluster.Ring.PartitionOf(ConsistentCluster.Key));
