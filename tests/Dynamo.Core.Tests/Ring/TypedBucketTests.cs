@@ -35,7 +35,8 @@ public class TypedBucketTests
         var forged = TypedBucket.Name("kv", "carts");
         Assert.Equal("The bucket is not valid UTF-8 text.", Key.CheckBucket(forged));
         Assert.False(Key.TryCreate(forged, "k"u8, out _, out _));
-        Assert.ThrowsAny<ArgumentException>(() => Key.Of(forged, "k"));
+        // Only this overload takes the names of BucketName.Of, which no UTF-8 input can produce.
+        Assert.Equal(Key.Of("kv", "carts", "k"), Key.Of(forged, "k"));
         Assert.ThrowsAny<ArgumentException>(() => Key.Of("kv", forged, "k"));
         Assert.ThrowsAny<ArgumentException>(() => Key.Of(forged, "carts", "k"));
         var random = new Prng(3);
