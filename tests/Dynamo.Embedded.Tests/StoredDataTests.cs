@@ -143,7 +143,7 @@ public sealed class StoredDataTests
     private static Task IsolateNode1(EmbeddedCluster cluster)
     {
         cluster.Partition(["node1"], ["node2", "node3"]);
-        return Eventually(() => 
+        return Eventually(() =>
             !cluster["node1"].CanReach(cluster["node2"].Name) && !cluster["node2"].CanReach(cluster["node1"].Name));
     }
 

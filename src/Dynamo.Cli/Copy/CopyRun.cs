@@ -44,15 +44,25 @@ internal sealed class CopyRun
         {
             if (!await _properties.Copy(type, cancel) || !type.IsActive) continue;
 
+            // A running cluster cannot list a type that lacks a majority, and retrying the listing would take minutes.
+            if (_source is DynamoSource && !await CheckGroups(type, cancel)) continue;
+
             // Before the keys, so that their copies get higher versions. Afterwards, because the source may move on.
             var areVersionsRaised = await RaiseVersions(type, cancel);
             await CopyBuckets(type, selection, cancel);
             if (areVersionsRaised) await RaiseVersions(type, cancel);
-            if (type.HasGroups && await _source.CheckGroups(type.Name, cancel) is { } gap)
-                _report.Fail(type.Name, gap.Message);
+            await CheckGroups(type, cancel);
         }
 
         selection.ReportUnmatched();
+    }
+
+    // Returns false after reporting that keys may be missing.
+    private async Task<bool> CheckGroups(CopyType type, CancellationToken cancel)
+    {
+        if (!type.HasGroups || await _source.CheckGroups(type.Name, cancel) is not { } gap) return true;
+        _report.Fail(type.Name, gap.Message);
+        return false;
     }
 
     // Versions are fencing tokens, also for keys that the source has deleted and that are therefore never copied.

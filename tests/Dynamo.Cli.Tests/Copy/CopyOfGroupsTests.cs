@@ -62,6 +62,7 @@ public sealed class CopyOfGroupsTests : CopyFixture
 
         var live = await Copy(source["node1"].Url, target, "--type", "t");
         Assert.NotEqual(0, live.ExitCode);
+        Assert.Contains("some partitions have no majority", live.Error);
 
         string[] backup = ["backup", "--all", "--force", "--to", PathOf("backups"), "--url", source["node1"].Url];
         Exits(0, await ToolRun.Of(backup));
