@@ -192,7 +192,8 @@ internal sealed class ForgetBallotFloor : Mutant
     ];
 }
 
-internal sealed class KeepVoterId : Mutant
+/// <remarks>Rollback detection would notice that the store has lost its marks, so it is disabled too.</remarks>
+internal sealed class KeepVoterId : MissRollback
 {
     public override IReadOnlyList<string> SurvivesWipe => [VoterIdentity.MetadataName];
 }

@@ -3,7 +3,7 @@ using Dynamo.Core;
 namespace Dynamo.Simulation;
 
 /// <summary>Disables rollback detection: no mark is ever too low for the peer, which confirms each one.</summary>
-internal sealed class MissRollback : ConsensusMutant
+internal class MissRollback : ConsensusMutant
 {
     private readonly Dictionary<(NodeId From, NodeId To, ulong VoterId), ulong> _highest = [];
 
