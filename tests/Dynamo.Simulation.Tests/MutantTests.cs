@@ -35,7 +35,7 @@ public class MutantTests
         ["ignore-hint-stamp"] = 85,
         ["index-first-owner"] = 201,
         ["keep-generation"] = 45,
-        ["keep-voter-id"] = 16,
+        ["keep-voter-id"] = 8,
         ["link-bury-tombstones"] = 16,
         ["link-fence-in-word-only"] = 7,
         ["lose-add"] = 4,
