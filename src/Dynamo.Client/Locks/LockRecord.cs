@@ -1,5 +1,6 @@
+using System.Buffers;
+using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Dynamo.Core;
 
 namespace Dynamo.Client;
@@ -17,19 +18,25 @@ internal sealed record LockRecord(Guid Id, long Renewal, TimeSpan Duration, stri
     private static readonly TimeSpan TtlMargin = TimeSpan.FromMinutes(5);
 
     /// <summary>The key's time to live, which only serves to remove abandoned locks.</summary>
-    [JsonIgnore]
     public TimeSpan Ttl => Duration + TtlMargin;
 
     /// <exception cref="FormatException">The value is not a lock.</exception>
     public static LockRecord Parse(Key key, Value value)
     {
-        JsonException? cause = null;
+        Exception? cause = null;
         try
         {
-            var record = JsonSerializer.Deserialize(value.Body.Span, LockJson.Default.LockRecord);
-            if (record is not null && record.Id != Guid.Empty && record.Duration > TimeSpan.Zero) return record;
+            using var document = JsonDocument.Parse(value.Body);
+            var json = document.RootElement;
+            var record = new LockRecord(
+                json.GetProperty("id").GetGuid(),
+                json.TryGetProperty("renewal", out var renewal) ? renewal.GetInt64() : 0,
+                TimeSpan.Parse(json.GetProperty("duration").GetString() ?? "", CultureInfo.InvariantCulture),
+                json.TryGetProperty("owner", out var owner) ? owner.GetString() ?? "" : "");
+            if (record.Id != Guid.Empty && record.Duration > TimeSpan.Zero) return record;
         }
-        catch (JsonException fault)
+        catch (Exception fault) when (fault
+            is JsonException or KeyNotFoundException or InvalidOperationException or FormatException or OverflowException)
         {
             cause = fault;
         }
@@ -37,14 +44,20 @@ internal sealed record LockRecord(Guid Id, long Renewal, TimeSpan Duration, stri
         throw new FormatException($"{key} holds a value that is not a lock. Keep locks in their own bucket.", cause);
     }
 
-    public Value ToValue() => new()
+    // The serializer is avoided here and in Parse, because reflection-based JSON is disabled in a trimmed application.
+    public Value ToValue()
     {
-        Body = JsonSerializer.SerializeToUtf8Bytes(this, LockJson.Default.LockRecord),
-        ContentType = "application/json",
-    };
-}
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            json.WriteStartObject();
+            json.WriteString("id", Id);
+            json.WriteNumber("renewal", Renewal);
+            json.WriteString("duration", Duration.ToString("c", CultureInfo.InvariantCulture));
+            json.WriteString("owner", Owner);
+            json.WriteEndObject();
+        }
 
-/// <summary>The generated serializer of locks. Reflection-based JSON is disabled in a trimmed application.</summary>
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(LockRecord))]
-internal sealed partial class LockJson : JsonSerializerContext;
+        return new Value { Body = body.WrittenMemory, ContentType = "application/json" };
+    }
+}

@@ -250,7 +250,10 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         var (hits, misses, cached) = _cache.Measures;
         return _writer.Queue.Measures(_writer.Metrics, DiskSpace.UsedBy(_path), DiskSpace.Free(_path)) with
         {
-            RowCacheHits = hits, RowCacheMisses = misses, RowCacheBytes = cached, KeysToMigrate = _migrator.KeysLeft,
+            RowCacheHits = hits,
+            RowCacheMisses = misses,
+            RowCacheBytes = cached,
+            KeysToMigrate = _migrator.KeysLeft,
         };
     }
 
