@@ -297,17 +297,3 @@ internal sealed class SyncExchange
         public bool Failed { get; set; }
     }
 }
-
-/// <summary>The result of an anti-entropy exchange.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SyncEnd
-{
-    /// <summary>Every difference was processed.</summary>
-    Done,
-
-    /// <summary>A tree was not built yet, or a replica was busy. Retry soon.</summary>
-    NotReady,
-
-    /// <summary>A replica failed or timed out.</summary>
-    Failed,
-}

@@ -1,22 +1,5 @@
 namespace Dynamo.Core;
 
-/// <summary>A fencing token that a node issues, and that every record sent to that node must carry.</summary>
-/// <param name="Run">A random id of the node's process. Tokens from other processes are invalid.</param>
-/// <param name="Number">A counter that increases by one each time the fence advances.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Fence(ulong Run, long Number);
-
-/// <summary>A message that carries a write, and therefore the receiver's fencing token.</summary>
-internal interface IFencedWrite
-{
-    Fence Fence { get; }
-
-    Message WithFence(Fence fence);
-
-    /// <summary>Returns the response to send if the token is outdated, or null to send none.</summary>
-    Message? Rejection();
-}
-
 /// <summary>The filter that rejects incoming writes unless they carry the current or previous fencing token.</summary>
 /// <remarks>
 /// <code>

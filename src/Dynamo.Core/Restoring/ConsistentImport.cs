@@ -73,6 +73,3 @@ internal sealed class ConsistentImport(INodeStore backup, INodeStore store, Func
             ? state.Report.Configuration
             : GroupConfiguration.Initial(type);
 }
-
-/// <summary>A node-local notice that the <see cref="ConsistentImport"/> has finished.</summary>
-internal sealed record ConsistentRowsImported : Message;

@@ -10,13 +10,6 @@ namespace Dynamo.Core;
 /// <param name="Timeout">The timeout, or null for the node's default.</param>
 internal sealed record VersionLimitRequest(string Type, long Above = 0, TimeSpan? Timeout = null) : ClientRequest;
 
-/// <summary>An instruction to move a type's groups to at least the given epoch. It may be lost or repeated.</summary>
-internal sealed record EpochRaise(string Type, int Epoch) : Message
-{
-    /// <summary>The protocol level from which a configuration may skip epochs.</summary>
-    public const int Level = 7;
-}
-
 /// <summary>The relation between versions, epochs and the time.</summary>
 /// <remarks>
 /// A version is a ballot, whose high bits are the epoch. A group that moves to a later epoch therefore issues only

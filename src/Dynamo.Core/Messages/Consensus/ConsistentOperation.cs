@@ -38,30 +38,8 @@ internal enum OperationKind
     Write,
 }
 
-/// <summary>An operation that a voter has yet to respond to.</summary>
-/// <param name="caller">The coordinator's node.</param>
-/// <param name="call">The coordinator's message, or null for a round that only brings the voters up to date.</param>
-/// <param name="deadline">The time at which the voter gives up.</param>
-internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Instant deadline)
-{
-    public ConsistentOperation Operation => call?.Operation ?? ConsistentOperation.Read;
-
-    public Instant Deadline => deadline;
-
-    public bool IsBackground => call is null;
-
-    /// <summary>The versions that were sent in accepts for this write, any one of which may still be chosen.</summary>
-    public List<Sibling>? Attempts { get; set; }
-
-    /// <summary>The response to send if the accept in flight succeeds, or null if that leaves it queued.</summary>
-    public (CallStatus Status, Record Record)? Result { get; set; }
-
-    public void Respond(ConsensusNode node, CallStatus status, Record? record = null)
-    {
-        if (call is not null) node.Send(caller, call.Reply(status, node.Session, record));
-    }
-
-    /// <summary>Responds with a rejection, or with an unknown outcome if the write may still be chosen.</summary>
-    public void Fail(ConsensusNode node, CallStatus rejection) =>
-        Respond(node, Attempts is null ? rejection : CallStatus.Unknown);
-}
+/// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>
+/// <param name="Session">The voter's process, or 0 if the coordinator has yet to learn it.</param>
+/// <param name="Coordinator">A random id of the coordinator's process.</param>
+/// <param name="Sequence">The number of the attempt among those from that coordinator to that voter.</param>
+internal readonly record struct WriteTicket(ulong Session, ulong Coordinator, ulong Sequence);

@@ -1,11 +1,5 @@
 namespace Dynamo.Core;
 
-/// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>
-/// <param name="Session">The voter's process, or 0 if the coordinator has yet to learn it.</param>
-/// <param name="Coordinator">A random id of the coordinator's process.</param>
-/// <param name="Sequence">The number of the attempt among those from that coordinator to that voter.</param>
-internal readonly record struct WriteTicket(ulong Session, ulong Coordinator, ulong Sequence);
-
 /// <summary>A coordinator's source of tickets.</summary>
 internal sealed class TicketIssuer(ulong coordinator)
 {

@@ -1,0 +1,29 @@
+namespace Dynamo.Core;
+
+/// <summary>An operation that a voter has yet to respond to.</summary>
+/// <param name="caller">The coordinator's node.</param>
+/// <param name="call">The coordinator's message, or null for a round that only brings the voters up to date.</param>
+/// <param name="deadline">The time at which the voter gives up.</param>
+internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Instant deadline)
+{
+    public ConsistentOperation Operation => call?.Operation ?? ConsistentOperation.Read;
+
+    public Instant Deadline => deadline;
+
+    public bool IsBackground => call is null;
+
+    /// <summary>The versions that were sent in accepts for this write, any one of which may still be chosen.</summary>
+    public List<Sibling>? Attempts { get; set; }
+
+    /// <summary>The response to send if the accept in flight succeeds, or null if that leaves it queued.</summary>
+    public (CallStatus Status, Record Record)? Result { get; set; }
+
+    public void Respond(ConsensusNode node, CallStatus status, Record? record = null)
+    {
+        if (call is not null) node.Send(caller, call.Reply(status, node.Session, record));
+    }
+
+    /// <summary>Responds with a rejection, or with an unknown outcome if the write may still be chosen.</summary>
+    public void Fail(ConsensusNode node, CallStatus rejection) =>
+        Respond(node, Attempts is null ? rejection : CallStatus.Unknown);
+}

@@ -1,0 +1,15 @@
+namespace Dynamo.Core;
+
+/// <summary>The result of an anti-entropy exchange.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum SyncEnd
+{
+    /// <summary>Every difference was processed.</summary>
+    Done,
+
+    /// <summary>A tree was not built yet, or a replica was busy. Retry soon.</summary>
+    NotReady,
+
+    /// <summary>A replica failed or timed out.</summary>
+    Failed,
+}
