@@ -26,6 +26,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     private readonly Snapshots _snapshots;
     private readonly JournalWriter _writer;
     private readonly Task _writing;
+    private readonly DiscardStamps _discardStamps;
     private ulong _lastHintStamp;
     private int _disposed;
 
@@ -36,6 +37,7 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     {
         (_options, _folderLock, _system, _journal, _memory) = (options, folderLock, system, journal, memory);
         _lastHintStamp = journal.Header.Openings << StampCountBits;
+        _discardStamps = new DiscardStamps(memory);
         _queue = new WriteQueue(memory, options.Storage, options.Memory);
         var storage = new SnapshotStorage(system, options.PersistenceId);
         _snapshots = new Snapshots(memory, _queue, journal, storage, options, snapshotBytes);
@@ -104,6 +106,9 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
     public IReadOnlyList<NodeId> HintOwners() => _memory.HintOwners();
 
     public ulong NextHintStamp() => Interlocked.Increment(ref _lastHintStamp);
+
+    // This engine discards no rows, but the SQLite store that it has imported may have lost some.
+    ulong INodeStore.DiscardStamp(PartitionId partition) => _discardStamps.Of(partition);
 
     public ReadOnlyMemory<byte>? Cell(string name) => Memory.Cell(name);
 

@@ -27,6 +27,7 @@ internal sealed record SqliteImport(MemoryEngine Memory, ulong Openings, long Co
             }
 
             memory.Apply(MetadataAndLeases(source, path, options), undo: null);
+            memory.Apply([.. CopiedDiscardStamps.For(source, memory)], undo: null);
             var openings = source.NextHintStamp() >> AkkaPersistenceEngine.StampCountBits;
             return new SqliteImport(memory, openings, source.Counts().Records - memory.RecordCounts.Records);
         }

@@ -57,6 +57,25 @@ public sealed class SafetyCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_fails_if_the_only_member_is_the_survivor_of_a_lost_majority()
+    {
+        await using var cluster = await Start(nodes: 3, _folder.File("data"));
+        foreach (var dead in (string[])["node2", "node3"])
+        {
+            cluster.Kill(dead);
+            await Succeed(cluster, "cluster", "remove", dead, "--force");
+        }
+
+        Assert.Equal(1, (await Run(cluster, "cluster", "commit", "--wait")).ExitCode);
+
+        // The survivor is not refilling, so its own backup succeeds.
+        var backup = await Run(cluster, "backup", "--all", "--to", _folder.File("backups"));
+        Assert.False(BackupManifest.Verify(Path.Combine(_folder.File("backups"), "node1")).Refilling);
+        Assert.Equal(1, backup.ExitCode);
+        Assert.Contains("The backups may lack keys", backup.Error);
+    }
+
+    [Fact]
     public async Task Removing_two_dead_nodes_of_five_names_the_type_that_loses_its_majority()
     {
         await using var cluster = await Start(nodes: 5, data: null);

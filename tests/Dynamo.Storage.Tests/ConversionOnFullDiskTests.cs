@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Core;
 using static Dynamo.Storage.Tests.Engines;
 using static Dynamo.Storage.Tests.Samples;
 
@@ -8,8 +9,7 @@ namespace Dynamo.Storage.Tests;
 [Trait("Speed", "Slow")]
 public sealed class ConversionOnFullDiskTests : IDisposable
 {
-    // Large enough for SQLite to reuse its write-ahead log, so that commits still succeed when checkpoints fail.
-    private const int Keys = 60, ValueBytes = 400_000, DataBytes = Keys * ValueBytes;
+    private const int ValueBytes = 400_000;
 
     private readonly PersistenceFixture _store = new();
     private readonly TempFolder _disk = new();
@@ -20,32 +20,33 @@ public sealed class ConversionOnFullDiskTests : IDisposable
         _disk.Dispose();
     }
 
+    // The first partition fills the export's write-ahead log, which is checkpointed and restarted during the small
+    // ones. The last partition then fits in that log, so every commit succeeds, but the database cannot grow by it.
     [TmpfsFact]
-    public async Task A_switch_to_SQLite_on_a_nearly_full_disk_fails_or_keeps_every_row()
+    public async Task A_switch_to_SQLite_whose_last_checkpoint_fails_keeps_every_row()
     {
-        Assert.True(TmpfsFactAttribute.Run("mount", "-t", "tmpfs", "-o", "size=1m", "dynamo-test", _disk.Path));
+        const int SmallPartitions = 400;
+        StoreChange[] rows =
+        [
+            .. Enumerable.Range(0, 43).Select(static i => Put(KeyOf(i), Large(), P0)),
+            .. Enumerable.Range(1, SmallPartitions).Select(static i => Put(KeyOf(i), Stored(1), new(i))),
+            .. Enumerable.Range(0, 30).Select(static i => Put(KeyOf(i), Large(), new(SmallPartitions + 1))),
+        ];
+        Assert.True(TmpfsFactAttribute.Run("mount", "-t", "tmpfs", "-o", "size=40m", "dynamo-test", _disk.Path));
         try
         {
             // The journal is on another disk, as with a database server.
             var options = _store.SharedWith(_disk);
-            using (var engine = PersistenceFixture.Open(options))
-                engine.Store([.. Enumerable.Range(0, Keys).Select(static i => Put(KeyOf(i), Large(), PartitionOf(i)))]);
+            using (var engine = PersistenceFixture.Open(options)) engine.Store(rows);
 
-            var failures = 0;
-            for (var size = DataBytes * 5 / 4; PersistenceStartup.HoldsDataOf(_disk.Path); size += DataBytes / 6)
-            {
-                Assert.InRange(size, 0, DataBytes * 3);
-                Assert.True(TmpfsFactAttribute.Run("mount", "-o", $"remount,size={size}", _disk.Path));
-                if (await Record.ExceptionAsync(() => PersistenceStartup.ConvertToSqlite(options)) is not { } error) continue;
-                Assert.Contains("is full", Assert.IsType<StorageOpenException>(error).Message);
-                failures++;
-            }
+            var error = await Xunit.Record.ExceptionAsync(() => PersistenceStartup.ConvertToSqlite(options));
+            Assert.True(TmpfsFactAttribute.Run("mount", "-o", "remount,size=100m", _disk.Path));
+            if (error is not null) await PersistenceStartup.ConvertToSqlite(options);
 
-            Assert.True(TmpfsFactAttribute.Run("mount", "-o", $"remount,size={DataBytes * 3}", _disk.Path));
             using var converted = SqliteEngine.Open(_disk.Options);
-            Assert.All(Enumerable.Range(0, Keys), i =>
-                Assert.Equal(ValueBytes, TextOf(converted.Read(PartitionOf(i), KeyOf(i)))?.Length));
-            Assert.NotEqual(0, failures);
+            Assert.All(rows.Cast<StoreChange.PutRecord>(), row =>
+                Assert.Equal(row.Stored, converted.Read(row.Partition, row.Key).Stored));
+            Assert.Contains("is full", Assert.IsType<StorageOpenException>(error).Message);
         }
         finally
         {
@@ -90,9 +91,7 @@ public sealed class ConversionOnFullDiskTests : IDisposable
         Assert.Contains("damaged", Assert.Throws<IOException>(() => FinishedDatabase.VerifyAndSync(path)).Message);
     }
 
-    private static Core.StoredRecord Large() => StoredBytes(1, new byte[ValueBytes]);
-
-    private static Core.PartitionId PartitionOf(int key) => new(key / 3);
+    private static StoredRecord Large() => StoredBytes(1, new byte[ValueBytes]);
 
     /// <summary>A test that is skipped unless this process may mount a tmpfs.</summary>
     [AttributeUsage(AttributeTargets.Method)]

@@ -17,11 +17,14 @@ internal sealed class DiscardStamps
     public DiscardStamps(Connection connection)
     {
         using var rows = new Statement(connection.Handle, $"SELECT name, bytes FROM cell WHERE name GLOB '{Prefix}*'");
-        while (rows.Step())
-        {
-            var partition = int.Parse(rows.Text(0).AsSpan(Prefix.Length), CultureInfo.InvariantCulture);
-            _stamps[new PartitionId(partition)] = BinaryPrimitives.ReadUInt64LittleEndian(rows.Bytes(1));
-        }
+        while (rows.Step()) Load(rows.Text(0), rows.Bytes(1));
+    }
+
+    /// <summary>Reads the stamps from the metadata entries of a store in memory.</summary>
+    public DiscardStamps(MemoryEngine store)
+    {
+        foreach (var (name, bytes) in store.MetadataAndLeases().OfType<StoreChange.PutCell>())
+            if (name.StartsWith(Prefix, StringComparison.Ordinal)) Load(name, bytes.Span);
     }
 
     public ulong Of(PartitionId partition) => _stamps.TryGetValue(partition, out var stamp) ? stamp : 0;
@@ -30,8 +33,20 @@ internal sealed class DiscardStamps
     public StoreChange Set(PartitionId partition, ulong stamp)
     {
         _stamps[partition] = stamp;
+        return Change(partition, stamp);
+    }
+
+    /// <summary>Returns the change that stores a partition's stamp.</summary>
+    public static StoreChange Change(PartitionId partition, ulong stamp)
+    {
         var bytes = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, stamp);
         return new StoreChange.PutCell(Prefix + partition.Index.ToString(CultureInfo.InvariantCulture), bytes);
+    }
+
+    private void Load(string name, ReadOnlySpan<byte> bytes)
+    {
+        var partition = int.Parse(name.AsSpan(Prefix.Length), CultureInfo.InvariantCulture);
+        _stamps[new PartitionId(partition)] = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 }

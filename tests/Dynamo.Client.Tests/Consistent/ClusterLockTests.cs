@@ -43,6 +43,27 @@ public sealed class ClusterLockTests(ConsistentCluster shared) : IClassFixture<C
         });
     }
 
+    // That version reads and writes its record with the serializer.
+    [Fact]
+    public async Task A_client_of_version_0_4_shares_a_lock()
+    {
+        await using var client = shared.Cluster.Connect();
+        var bucket = Bucket("locks");
+        var options = new LockOptions { Duration = TimeSpan.FromHours(1), Owner = "new" };
+        var current = client.CreateLock(bucket, "shared", options);
+        var old = new LockRecord04(Guid.NewGuid(), 0, TimeSpan.FromHours(1), "old");
+        var ttl = new WriteOptions { Ttl = old.Duration + TimeSpan.FromMinutes(5) };
+        var acquired = await client.TryCreateAsync(bucket, "shared", old, ttl);
+        Assert.Null(await current.TryAcquireAsync());
+
+        await client.DeleteAsync(bucket, "shared");
+        await using var held = await current.AcquireAsync();
+        Assert.InRange(acquired.Revision, 1, held.FencingToken - 1);
+        var seen = await client.ReadAsync<LockRecord04>(bucket, "shared");
+        Assert.Equal((options.Duration, "new"), (seen!.Duration, seen.Owner));
+        Assert.NotEqual(Guid.Empty, seen.Id);
+    }
+
     [Fact]
     public async Task A_lock_rejects_an_ordinary_bucket_a_foreign_value_and_invalid_options()
     {
@@ -100,4 +121,6 @@ public sealed class ClusterLockTests(ConsistentCluster shared) : IClassFixture<C
         Assert.Equal((97, 0), (await stock.Left("bread"), await stock.Left("honey")));
         Assert.Null(await stock.Left("eggs"));
     }
+
+    private sealed record LockRecord04(Guid Id, long Renewal, TimeSpan Duration, string Owner);
 }

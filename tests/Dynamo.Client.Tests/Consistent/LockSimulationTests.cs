@@ -4,10 +4,7 @@ using Dynamo.Testing;
 namespace Dynamo.Client.Tests.Consistent;
 
 /// <summary>Real locks on a virtual cluster, with cancellations, pauses, skewed clocks and node failures.</summary>
-/// <remarks>
-/// Set <c>DYNAMO_LOCK_SEEDS</c> to run more seeds. In about one of 200, the first attempt fails because the returning
-/// third node causes one of the longer waits that docs/guide/strong-consistency.md lists under "Abandoned locks".
-/// </remarks>
+/// <remarks>Set <c>DYNAMO_LOCK_SEEDS</c> to run more seeds.</remarks>
 public sealed class LockSimulationTests
 {
     private static readonly int Seeds =
@@ -118,8 +115,13 @@ public sealed class LockSimulationTests
             foreach (var node in _cluster.Nodes.Where(_ => _random.Chance(0.5))) Restart(node);
             _cluster.Kill(third);
             _cluster.Run(Duration + TimeSpan.FromSeconds(2));
+            var hasUnfinishedWrite = HasUnfinishedWrite(third);
             if (_random.Chance(0.5)) Restart(third);
             _cluster.Run(TimeSpan.FromSeconds(2));
+
+            // The one exception to the bound. A round may complete that write, and no node can tell how long the third
+            // one was down. The write could thus be a moment old, so its age must count from that node's return.
+            if (hasUnfinishedWrite && _cluster.IsUp(third)) _cluster.Run(Duration);
 
             var process = StartProcess(usesAges: true);
             process.Client.HasSlowNetwork = false;
@@ -129,6 +131,18 @@ public sealed class LockSimulationTests
             for (var step = 0; step < StepsPerSecond; step++) Advance();
             return process.IsHolder;
         }
+
+        // Returns whether a node has accepted a lock record that outranks the rows of the others, which both lack it.
+        private bool HasUnfinishedWrite(NodeId node)
+        {
+            var row = RowAt(node);
+            return row.Record.Siblings is [{ IsTombstone: false }]
+                && _cluster.Nodes.Where(other => other != node).Select(RowAt)
+                    .All(other => other.Accepted < row.Accepted && !other.Record.HasSameVersions(row.Record));
+        }
+
+        private ConsistentRow RowAt(NodeId node) =>
+            ConsistentRow.Of(_cluster.Store(node).Read(_cluster.Ring.PartitionOf(Key), Key).Stored);
 
         private bool AboutEvery(double seconds) => _random.Chance(1 / (seconds * StepsPerSecond));
 

@@ -38,10 +38,14 @@ public class SafetyTests
     {
         var c = Settled();
         c.Put(c.Owners[0], "a");
+
+        // A node's copy stays slow when the next node is wiped, or it would catch up from the third one.
+        var slowUntil = new Dictionary<NodeId, Instant>();
+        c.Cluster.Wire = (_, to, message) =>
+            message is not (RowsReply or PageMatch) || c.Cluster.Now > slowUntil.GetValueOrDefault(to);
         foreach (var node in c.Cluster.Nodes)
         {
-            var slowUntil = c.Cluster.Now + TimeSpan.FromSeconds(15);
-            c.Cluster.Wire = (_, to, message) => to != node || message is not (RowsReply or PageMatch) || c.Cluster.Now > slowUntil;
+            slowUntil[node] = c.Cluster.Now + TimeSpan.FromSeconds(30);
             c.Restart(node, wipe: true);
             AwaitSafety(c, node);
         }

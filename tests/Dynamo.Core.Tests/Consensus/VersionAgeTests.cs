@@ -56,6 +56,17 @@ public sealed class VersionAgeTests
     }
 
     [Fact]
+    public void A_reconfiguration_does_not_restart_an_unknown_age()
+    {
+        Renew();
+        foreach (var owner in Owners) _cluster.Restart(owner);
+        _cluster.Run(20);
+        _cluster.Restart(Owners[2], wipe: true);
+        _cluster.Settle();
+        AssertAgeAtLeast(18, Owners[0]);
+    }
+
+    [Fact]
     public void A_voter_that_has_missed_a_renewal_does_not_report_the_age_of_its_own_version()
     {
         Renew();

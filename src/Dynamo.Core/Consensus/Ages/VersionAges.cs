@@ -47,13 +47,13 @@ internal sealed class VersionAges(Func<TimeSpan> clock)
     private static long? VersionOf(Record record) =>
         record.Siblings is [{ IsTombstone: false, ExpiresAt: not 0 } value] ? (long)value.Dot.Counter : null;
 
-    // Each version that was stored since the activation got an entry. So a row without an entry was stored either
-    // before the activation, or no later than the last entry that was forgotten.
+    // Each version that was stored since the activation got an entry, in whichever role or epoch. So a row without an
+    // entry was stored either before the activation, or no later than the last entry that was forgotten.
     private Entry? Infer(ConsensusGroup group, Key key)
     {
-        if (!group.IsServing || group.Rows.Read(key, out _) is not { } row) return null;
+        if (group.ActivatedAt is not { } activatedAt || group.Rows.Read(key, out _) is not { } row) return null;
         if (VersionOf(row.Record) is not { } version) return null;
-        return new Entry(version, group.ResumedAt > _forgottenUpTo ? group.ResumedAt : _forgottenUpTo);
+        return new Entry(version, activatedAt > _forgottenUpTo ? activatedAt : _forgottenUpTo);
     }
 
     private Entry? Find(Key key) =>

@@ -48,8 +48,8 @@ internal sealed class ConsensusGroup
     /// <summary>Whether the current role is durable, so that the node may act on it.</summary>
     public bool HasResumed { get; private set; }
 
-    /// <summary>The monotonic counter when the current role began; see <see cref="VersionAges"/>.</summary>
-    public TimeSpan ResumedAt { get; private set; }
+    /// <summary>The monotonic counter when the first role since loading began; see <see cref="VersionAges"/>.</summary>
+    public TimeSpan? ActivatedAt { get; private set; }
 
     public GroupConfiguration Configuration => State.Report.Configuration;
 
@@ -205,7 +205,7 @@ internal sealed class ConsensusGroup
     public void Resume()
     {
         HasResumed = true;
-        ResumedAt = _node.MonotonicTime();
+        ActivatedAt ??= _node.MonotonicTime();
         _transfer = Role switch
         {
             GroupRole.Clearing or GroupRole.Discarding => new RowRemoval(_node, this),
