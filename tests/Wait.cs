@@ -10,7 +10,7 @@ internal static class Wait
     public static readonly TimeSpan DefaultLimit = TimeSpan.FromMinutes(3);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Polls a condition until it holds.</summary>
     /// <param name="description">The condition in words, completing "waiting until".</param>

@@ -53,7 +53,7 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
     public async Task Token_certificate_and_key_rotate_under_load_without_rejected_or_lost_requests()
     {
         string[] urls = [.. All.Select(node => _nodes.Url(node).Replace("http:", "https:", StringComparison.Ordinal))];
-        await using var load = new HttpLoad("b", 8, urls, "pr=2&pw=2", _sender);
+        await using var load = new HttpLoad("b", 8, urls, "pr=2&pw=2", _sender) { BacksOff = true };
         // Wait until each node can reach both peers.
         using (var http = new HttpClient(_sender, disposeHandler: false))
             foreach (var url in urls) await Eventually(async () => (await http.GetAsync(new Uri($"{url}/buckets/b/keys/none?pr=3"))).StatusCode == HttpStatusCode.NotFound);
@@ -98,7 +98,7 @@ public sealed class ChangingSecretsTests(ITestOutputHelper output) : IAsyncLifet
     private Task AwaitRequests(HttpLoad load, int requests)
     {
         var before = load.Now.Done;
-        return Eventually(() => load.Now.Done >= before + requests || !load.Now.Failures.IsEmpty);
+        return load.AtFullRate(Eventually(() => load.Now.Done >= before + requests || !load.Now.Failures.IsEmpty));
     }
 
     // Waits until each node has reloaded the given number of files since it started.

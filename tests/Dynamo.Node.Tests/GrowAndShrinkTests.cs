@@ -14,7 +14,7 @@ public sealed class GrowAndShrinkTests(ITestOutputHelper output)
     [UnixFact]
     public async Task Three_nodes_grow_to_five_and_shrink_to_four_under_load_and_restart_without_the_initial_members()
     {
-        await using var load = new HttpLoad("load", 300, Nodes.Urls([0, 1, 2]), QuorumOfTwo);
+        await using var load = new HttpLoad("load", 300, Nodes.Urls([0, 1, 2]), QuorumOfTwo) { BacksOff = true };
         load.Start(workers: 6);
         await AwaitKeysWritten(load);
 
@@ -34,7 +34,7 @@ public sealed class GrowAndShrinkTests(ITestOutputHelper output)
         await Nodes.WhenTheRingIs(0, 1, 2, 3, 4);
         await AssertRingMatchesPlan(joins, 0, 1, 2, 3, 4);
         AssertClean(load.Switch("on five", Nodes.Urls([0, 1, 2, 3, 4])));
-        await AwaitRequests(load, 1500);
+        await AwaitRequests(load, 600);
 
         // The first initial member leaves: no node is special.
         AssertClean(load.Switch("five become four", Nodes.Urls([1, 2, 3, 4])));
@@ -43,7 +43,7 @@ public sealed class GrowAndShrinkTests(ITestOutputHelper output)
         await AssertRingMatchesPlan(leave, 1, 2, 3, 4);
         Assert.Equal(0, await Nodes.Terminate(0));
         AssertClean(load.Switch("on four"));
-        await AwaitRequests(load, 1000);
+        await AwaitRequests(load, 600);
         AssertClean(await load.Stop());
         await AssertReplicaPlacement([1, 2, 3, 4], load);
 

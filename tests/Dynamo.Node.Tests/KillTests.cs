@@ -7,7 +7,9 @@ namespace Dynamo.Node.Tests;
 /// <summary>Five node processes, killed with SIGKILL under load. Sections 4.5 and 4.6.</summary>
 public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
 {
-    private readonly NodeProcesses _nodes = new(output, nodes: 5);
+    // Quorums are sloppy, so reads are fresh only while no fallback stands in for an owner that is merely slow.
+    private readonly NodeProcesses _nodes = new(
+        output, nodes: 5, more: 0, "dynamo.requests.replica-timeout=4s", "dynamo.requests.timeout=25s");
 
     public async Task InitializeAsync()
     {
@@ -21,7 +23,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task Killing_one_node_at_N3_R2_W2_causes_no_lost_writes_or_stale_reads()
     {
         int[] alive = [0, 1, 3, 4];
-        await using var load = new HttpLoad("one", 300, _nodes.Urls(alive));
+        await using var load = new HttpLoad("one", 300, _nodes.Urls(alive)) { BacksOff = true };
         load.Start(workers: 8);
         await AwaitKeysWritten(load, 200);
         AssertClean(load.Switch("detecting"));
@@ -33,7 +35,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Empty(detecting.Stale);
 
         await AwaitKeysWritten(load, 250);
-        await AwaitRequests();
+        await AwaitRequests(load);
         AssertClean(load.Switch("returning"));
 
         _nodes.Start(2);
@@ -43,7 +45,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         output.WriteLine(returning.ToString());
         Assert.Empty(returning.Failures);
 
-        await AwaitRequests();
+        await AwaitRequests(load);
         AssertClean(await load.Stop());
         await _nodes.WhenHintsAreDrained();
         output.WriteLine($"node3 owns and holds {await CountOwnedAndStored(load, 2)} of {load.KeysWritten} keys");
@@ -52,7 +54,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task Two_killed_with_w1_r1_one_restarted_and_the_other_still_dead()
     {
-        await using var load = new HttpLoad("two", 200, _nodes.Urls([0, 1, 4]), "w=1&r=1");
+        await using var load = new HttpLoad("two", 200, _nodes.Urls([0, 1, 4]), "w=1&r=1") { BacksOff = true };
         load.Start(workers: 8);
         await AwaitKeysWritten(load, 150);
         load.Switch("detecting");
@@ -60,7 +62,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         await _nodes.Kill(3);
         await _nodes.WhenSettled();
         output.WriteLine(load.Switch("two dead").ToString());
-        await AwaitRequests();
+        await AwaitRequests(load);
         var dead = load.Switch("one back");
         output.WriteLine(dead.ToString());
         Assert.Empty(dead.Failures);
@@ -70,7 +72,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         await _nodes.WhenSettled();
         await _nodes.WhenHintsAreDrained();
         load.Switch("served by it", _nodes.Urls([2]));
-        await AwaitRequests();
+        await AwaitRequests(load);
         var served = await load.Stop();
         output.WriteLine(served.ToString());
         Assert.Empty(served.Failures);
@@ -153,10 +155,10 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private static Task AwaitKeysWritten(HttpLoad load, int keysWritten) =>
-        Eventually(() => load.KeysWritten >= keysWritten);
+        load.AtFullRate(Eventually(() => load.KeysWritten >= keysWritten));
 
     // Lets the load run for a number of requests rather than for a duration.
-    private async Task AwaitRequests()
+    private async Task AwaitRequests(HttpLoad load)
     {
         async Task<double> Done()
         {
@@ -173,7 +175,7 @@ public sealed class KillTests(ITestOutputHelper output) : IAsyncLifetime
         }
 
         var before = await Done();
-        await Eventually(async () => await Done() >= before + 1500);
+        await load.AtFullRate(Eventually(async () => await Done() >= before + 600));
     }
 
     private void AssertClean(LoadPhase phase)

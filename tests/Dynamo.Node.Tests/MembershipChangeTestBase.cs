@@ -30,13 +30,13 @@ public abstract class MembershipChangeTestBase(ITestOutputHelper output, NodePro
     }
 
     protected Task AwaitKeysWritten(HttpLoad load) =>
-        Eventually(() => load.KeysWritten >= load.Keys.Count() * 9 / 10);
+        load.AtFullRate(Eventually(() => load.KeysWritten >= load.Keys.Count() * 9 / 10));
 
     /// <summary>Waits until the load has completed the given number of additional requests.</summary>
     protected Task AwaitRequests(HttpLoad load, int more)
     {
         var (phase, before) = (load.Now, load.Now.Done);
-        return Eventually(() => phase.Done >= before + more);
+        return load.AtFullRate(Eventually(() => phase.Done >= before + more));
     }
 
     /// <summary>Logs the counts of a load phase and asserts that it had no errors.</summary>

@@ -13,7 +13,7 @@ public sealed class StrangerTests(ITestOutputHelper output) : MembershipChangeTe
     [UnixFact]
     public async Task Foreign_nodes_are_rejected_with_a_reason_and_a_gracefully_stopped_node_stays_a_member()
     {
-        await using var load = new HttpLoad("load", 50, Nodes.Urls([0, 1, 2]), "r=2&w=2");
+        await using var load = new HttpLoad("load", 50, Nodes.Urls([0, 1, 2]), "r=2&w=2") { BacksOff = true };
         load.Start(workers: 2);
         await AwaitKeysWritten(load);
         Nodes.Start(3);

@@ -16,7 +16,7 @@ public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChan
         // Keys that are no longer written arrive only by transfer. Keys under load are also written to both rings.
         await using var idle = new HttpLoad("still", 400, Nodes.Urls([0, 1, 2]), "r=2&w=2");
         await Fill(idle);
-        await using var load = new HttpLoad("load", 100, Nodes.Urls([0, 2]), "r=2&w=2");
+        await using var load = new HttpLoad("load", 100, Nodes.Urls([0, 2]), "r=2&w=2") { BacksOff = true };
         load.Start(workers: 4);
         await AwaitKeysWritten(load);
 

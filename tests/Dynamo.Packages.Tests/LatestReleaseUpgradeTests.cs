@@ -104,7 +104,7 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
                 if (isIncrementing) _unknownIncrements++;
             }
 
-            await Task.Delay(10, CancellationToken.None);
+            await Task.Delay(50, CancellationToken.None);
         }
     }
 

@@ -40,7 +40,7 @@ public sealed class PackageFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        await Run("dotnet", "pack", Path.Combine(Checkout, "Packages.slnf"), "-c", Configuration, "--no-build", "-o", Packages, "-v:quiet", "-nologo");
+        await Run("dotnet", "pack", Path.Combine(Checkout, "Packages.slnf"), "-c", Configuration, "--no-build", "-m:1", "-o", Packages, "-v:quiet", "-nologo");
         // The source is passed on the command line so that the user's NuGet configuration stays untouched.
         await Run("dotnet", "tool", "install", "Dynamo.Cli", "--tool-path", Path.GetDirectoryName(Tool)!, "--source", Packages);
     }
@@ -98,7 +98,8 @@ public sealed class PackageFixture : IAsyncLifetime
         // Advisories and analyzer rules published since that release must not fail the build.
         await Run(
             "dotnet", "build", Path.Combine(sources, "src", "Dynamo.Node"), "-c", "Release", "-v:quiet", "-nologo",
-            "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
+            "-p:NuGetAudit=false", "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false", "-p:DebugType=none",
+            "-m:1");
         return Path.Combine(sources, "src", "Dynamo.Node", "bin", "Release", "net10.0", "Dynamo.Node.dll");
     }
 

@@ -90,6 +90,8 @@ public sealed class UpgradeTests(PackageFixture outside, ITestOutputHelper outpu
             {
                 // The write was not acknowledged, so it may be lost.
             }
+
+            await Task.Delay(50, CancellationToken.None);
         }
     }
 

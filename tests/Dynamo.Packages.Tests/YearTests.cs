@@ -46,7 +46,7 @@ public sealed class YearTests(PackageFixture outside, ITestOutputHelper output) 
         await WhenAllAreReady(urls);
         Assert.DoesNotMatch("event=wrong_address| ERROR ", Log);
         // The test is about failed requests, not slow ones, so they get most of the load client's 30 seconds.
-        await using var load = new HttpLoad("carts", 40, urls, "pr=2&pw=2&timeout=25000", _sender);
+        await using var load = new HttpLoad("carts", 40, urls, "pr=2&pw=2&timeout=25000", _sender) { BacksOff = true };
         load.Start(workers: 4);
         await WaitForRequests(load);
 
@@ -123,7 +123,8 @@ public sealed class YearTests(PackageFixture outside, ITestOutputHelper output) 
     private Task WaitForRequests(HttpLoad load)
     {
         var enough = load.Now.Done + 60;
-        return Eventually("requests are answered", () => load.Now.Done >= enough || !load.Now.Failures.IsEmpty);
+        return load.AtFullRate(
+            Eventually("requests are answered", () => load.Now.Done >= enough || !load.Now.Failures.IsEmpty));
     }
 
     private async Task WhenAllAreReady(string[] urls)

@@ -16,6 +16,7 @@ namespace Dynamo.Testing;
 public sealed class HttpLoad : IAsyncDisposable
 {
     private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
     private readonly HttpClient _http;
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _workers = [];
@@ -23,6 +24,7 @@ public sealed class HttpLoad : IAsyncDisposable
     private readonly string _query;
     private IReadOnlyList<string> _urls;
     private LoadPhase _phase = new("");
+    private volatile bool _isAtFullRate;
 
     /// <summary>Creates a load without starting it.</summary>
     /// <param name="bucket">The bucket to use.</param>
@@ -42,6 +44,10 @@ public sealed class HttpLoad : IAsyncDisposable
 
     public string Bucket { get; }
 
+    /// <summary>Whether workers pause longer while responses are slow, except in <see cref="AtFullRate"/>.</summary>
+    /// <remarks>On a slow machine, the load would otherwise take the CPU from the work that the test waits for.</remarks>
+    public bool BacksOff { get; init; }
+
     public IEnumerable<string> Keys => _keys.Keys;
 
     /// <summary>The highest number acknowledged for a key; 0 when none was.</summary>
@@ -58,6 +64,14 @@ public sealed class HttpLoad : IAsyncDisposable
     {
         var shares = _keys.Values.Chunk((_keys.Count + workers - 1) / workers);
         _workers.AddRange(shares.Select((share, i) => Task.Run(() => Work(share, i))));
+    }
+
+    /// <summary>Suspends <see cref="BacksOff"/> until a task that waits for the load's progress has ended.</summary>
+    public async Task AtFullRate(Task progress)
+    {
+        _isAtFullRate = true;
+        await progress;
+        _isAtFullRate = false;
     }
 
     /// <summary>Starts a new phase, optionally against other nodes, and returns the previous phase.</summary>
@@ -123,15 +137,19 @@ public sealed class HttpLoad : IAsyncDisposable
     private async Task Work(LoadKey[] share, int worker)
     {
         var random = new Random(worker);
+        var puts = 0;
         while (!_stop.IsCancellationRequested)
         {
-            var key = share[random.Next(share.Length)];
+            // Puts take the keys in turn, so that few requests are enough to write them all.
+            var isPut = random.Next(2) == 0;
+            var key = share[isPut ? puts++ % share.Length : random.Next(share.Length)];
+            var started = Stopwatch.GetTimestamp();
             var phase = _phase;
             var urls = Volatile.Read(ref _urls);
             var url = urls[random.Next(urls.Count)];
             try
             {
-                if (random.Next(2) == 0) await Put(url, key, phase);
+                if (isPut) await Put(url, key, phase);
                 else await Get(url, key, phase);
             }
             catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException or IOException)
@@ -139,7 +157,9 @@ public sealed class HttpLoad : IAsyncDisposable
                 phase.Failures.Enqueue($"{url} {key.Name}: {fault.Message}");
             }
 
-            await Task.Delay(RequestPause);
+            var backoff = Stopwatch.GetElapsedTime(started) * 10;
+            var isBackingOff = BacksOff && !_isAtFullRate && backoff > RequestPause;
+            await Task.Delay(isBackingOff ? (backoff < MaxPause ? backoff : MaxPause) : RequestPause);
         }
     }
 
