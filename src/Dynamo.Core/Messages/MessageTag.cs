@@ -105,6 +105,9 @@ internal enum RequestTag : byte
     ConsistentWriteRequest = 20,
     WatchRequest = 30,
     BucketAdminRequest = 45,
+    RangeReadRequest = 50,
+    CommitRequest = 51,
+    ReadTogetherRequest = 52,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -128,4 +131,9 @@ internal enum OutcomeTag : byte
     // 21 is WireCodec.TraitsPrefix, and 42 is WireCodec.AgePrefix.
     WatchPage = 30,
     CurrentProperties = 45,
+    RangePage = 50,
+    Committed = 51,
+    Canceled = 52,
+    TokenReused = 53,
+    KeySnapshot = 54,
 }

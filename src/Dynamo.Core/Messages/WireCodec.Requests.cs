@@ -66,6 +66,9 @@ public static partial class WireCodec
             case BucketAdminRequest r:
                 WriteAdministration(to, r);
                 break;
+            case RangeReadRequest or CommitRequest or ReadTogetherRequest:
+                WriteTransaction(to, request);
+                break;
             case ReadListing r:
                 to.Byte((byte)RequestTag.ReadListing);
                 to.Fixed64(r.Listing);
@@ -106,6 +109,9 @@ public static partial class WireCodec
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),
             RequestTag.WatchRequest => ReadWatchRequest(ref from),
             RequestTag.BucketAdminRequest => ReadBucketAdminRequest(ref from),
+            RequestTag.RangeReadRequest => ReadRangeRequest(ref from),
+            RequestTag.CommitRequest => ReadCommitRequest(ref from),
+            RequestTag.ReadTogetherRequest => new ReadTogetherRequest(Keys(ref from)) { Timeout = OptionalSpan(ref from) },
             RequestTag.IncrementRequest => Increment(ref from),
             RequestTag.OwnerReadRequest => new OwnerReadRequest(
                 Key(ref from), from.Number(), from.Count(int.MaxValue), GetOptions(ref from)),
@@ -228,6 +234,9 @@ public static partial class WireCodec
             case CurrentProperties o:
                 WriteAdministration(to, o);
                 break;
+            case RangePage or Committed or Canceled or TokenReused or KeySnapshot:
+                WriteTransaction(to, outcome);
+                break;
             case Listing o:
                 to.Byte((byte)OutcomeTag.Listing);
                 OptionalBucket(to, o.Bucket);
@@ -284,6 +293,7 @@ public static partial class WireCodec
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.CurrentProperties => new CurrentProperties(BucketProperties(ref from, out _)),
+            >= OutcomeTag.RangePage and <= OutcomeTag.KeySnapshot => ReadTransactionOutcome((OutcomeTag)tag, ref from),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(

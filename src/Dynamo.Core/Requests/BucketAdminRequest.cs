@@ -43,7 +43,7 @@ internal sealed record BucketAdminRequest(AdminAction Action, string Bucket, Buc
             return TypedBucket.IsType(Bucket) ? Properties.Validate() : DynamoError.Invalid("No bucket type is named.");
         return Bucket == ClusterSettings.Bucket
             ? DynamoError.Invalid("This bucket name is reserved for the cluster's settings.")
-            : Key.ValidateBucket(TypedBucket.BucketOf(Bucket)) ?? Properties.Validate();
+            : Key.ValidateBucket(SortedBucket.WithoutMarker(TypedBucket.BucketOf(Bucket))) ?? Properties.Validate();
     }
 }
 

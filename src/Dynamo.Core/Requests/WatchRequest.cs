@@ -23,7 +23,7 @@ internal sealed record WatchRequest(string Bucket, ReadOnlyMemory<byte> Prefix, 
     /// <summary>Returns an error if an argument other than the cursor's content is invalid, otherwise null.</summary>
     public DynamoError? Validate()
     {
-        if (Key.ValidateBucket(TypedBucket.BucketOf(Bucket)) is { } error) return error;
+        if (Key.ValidateBucket(SortedBucket.WithoutMarker(TypedBucket.BucketOf(Bucket))) is { } error) return error;
         if (Prefix.Length > Key.MaxNameBytes)
             return DynamoError.Invalid($"The prefix has {Prefix.Length} bytes; the limit is {Key.MaxNameBytes}.");
         if (Cursor.Length > WatchCursor.MaxLength) return DynamoError.Invalid(WatchCursor.InvalidMessage);

@@ -85,8 +85,9 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
         // A bucket that ends with TypedBucket's marker byte denotes a bucket type, which has no keys.
         if (bucket[^1] == TypedBucket.MarkByte || InternedName.OfBucket(bucket) is not { } known
             || !IsValidName(bucket, name)) return false;
-        if (bucket[0] != DataBucket.MarkByte) return CreateInValidBucket(known.Utf8, known.Text, name, out key) is null;
-        key = OfRow(known, name);
+        if (SortedBucket.Is(bucket)) key = OfItem(known, name);
+        else if (bucket[0] != DataBucket.MarkByte) return CreateInValidBucket(known.Utf8, known.Text, name, out key) is null;
+        else key = OfRow(known, name);
         return name.Length <= MaxNameBytes;
     }
 
@@ -200,6 +201,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
             name = name.Slice(Math.Min(LengthBytes, name.Length), UserNameLength(name));
         }
 
+        if (SortedBucket.Is(bucket)) name = HashedPart(name);
         Span<byte> input = stackalloc byte[1 + bucket.Length + name.Length]; // 4.4 KB at most.
         input[0] = (byte)bucket.Length;
         bucket.CopyTo(input[1..]);
@@ -238,8 +240,8 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     internal int PathOffset => LengthBytes + UserNameLength(_name);
 
     /// <summary>A 64-bit hash of the key for hash tables and Merkle trees, equal in every process.</summary>
-    /// <remarks>A CRDT is stored as many rows that share one ring position; this hash differs between them.</remarks>
-    public ulong Spread => IsData
+    /// <remarks>It differs between the rows of a CRDT, and the items of a partition key, which share a position.</remarks>
+    public ulong Spread => IsData || IsSorted
         ? VersionsHash.Mix((ulong)Position.Value ^ StableHash.Of(_name)) : (ulong)Position.Value;
 
     /// <summary>Creates the key of a data type (CRDT), throwing if the arguments are invalid.</summary>
@@ -260,6 +262,7 @@ public sealed partial class Key : IEquatable<Key>, IComparable<Key>
     internal static DynamoError? CreateData(string type, string bucket, ReadOnlySpan<byte> name, out Key key)
     {
         if (Create(type, bucket, name, out key) is { } error) return error;
+        if (key.IsSorted) return DynamoError.Invalid("A sorted bucket cannot hold data types.");
         if (key._bucketUtf8.Length == MaxBucketBytes)
             return new(ErrorCode.LimitExceeded,
                 $"The bucket has {MaxBucketBytes} bytes; with data types at most {MaxBucketBytes - 1} are allowed.");

@@ -8,6 +8,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// A typed bucket adds <c>type</c>, and a name that is not UTF-8 adds its exact bytes as <c>nameBase64</c>. The key of
 /// a CRDT is written as the application named it. A key in a dictionary is written as <c>carts/alice</c>.
+/// A key of a sorted bucket adds <c>"sorted":true</c>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KeyJsonConverter : JsonConverter<Key>
@@ -16,8 +17,9 @@ public sealed class KeyJsonConverter : JsonConverter<Key>
     {
         var key = value.ToPlain();
         var fields = new Fields(
-            TypedBucket.IsTyped(key.Bucket) ? TypedBucket.TypeOf(key.Bucket) : null, TypedBucket.BucketOf(key.Bucket),
-            key.NameText, System.Text.Unicode.Utf8.IsValid(key.Name) ? null : key.Name.ToArray());
+            TypedBucket.IsTyped(key.Bucket) ? TypedBucket.TypeOf(key.Bucket) : null,
+            SortedBucket.WithoutMarker(TypedBucket.BucketOf(key.Bucket)),
+            key.NameText, System.Text.Unicode.Utf8.IsValid(key.Name) ? null : key.Name.ToArray(), key.IsSorted);
         JsonSerializer.Serialize(writer, fields, JsonViewConverter.WithReflection(options));
     }
 
@@ -28,7 +30,8 @@ public sealed class KeyJsonConverter : JsonConverter<Key>
     {
         var fields = JsonSerializer.Deserialize<Fields>(ref reader, JsonViewConverter.WithReflection(options))!;
         var name = fields.NameBase64 ?? Encoding.UTF8.GetBytes(fields.Name ?? "");
-        return Key.Create(fields.Type ?? TypedBucket.Default, fields.Bucket ?? "", name, out var key) is { } error
+        var bucket = fields.Sorted ? SortedBucket.Mark + fields.Bucket : fields.Bucket ?? "";
+        return Key.Create(fields.Type ?? TypedBucket.Default, bucket, name, out var key) is { } error
             ? throw new JsonException(error.Message)
             : key;
     }
@@ -37,5 +40,6 @@ public sealed class KeyJsonConverter : JsonConverter<Key>
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type = null,
         string? Bucket = null,
         string? Name = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? NameBase64 = null);
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? NameBase64 = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Sorted = false);
 }

@@ -9,6 +9,7 @@ namespace Dynamo.Core;
 ///   bytes                    string
 ///   carts                    carts                  a bucket of the default type
 ///   FF kv FF carts           ~kv~carts              a bucket of the type kv; ~ is an unpaired U+DFFF
+///   FF kv FF FD carts        ~kv~^carts             a sorted bucket of the type kv; ^ is an unpaired U+DFFD
 ///   FF kv FF                 ~kv~                   the type itself, for its properties and bucket listing
 ///   FF kv FF FF              ~kv~~                  the type's activation marker
 /// </code>
@@ -43,10 +44,13 @@ public static partial class TypedBucket
     {
         const int maxBytes = Key.MaxBucketBytes - 2; // Two marker bytes enclose the type.
         name = bucket;
-        var error = ValidateType(type) ?? Key.ValidateBucket(bucket);
+        var isSorted = bucket is [SortedBucket.Mark, ..];
+        var error = ValidateType(type) ?? Key.ValidateBucket(isSorted ? bucket[1..] : bucket);
+        if (isSorted && type == Default) error ??= DynamoError.Invalid("A sorted bucket needs a consistent bucket type.");
         if (error is not null || type == Default) return error;
         name = OfType(type) + bucket;
-        var bytes = Encoding.UTF8.GetByteCount(type) + Encoding.UTF8.GetByteCount(bucket);
+        var bytes = Encoding.UTF8.GetByteCount(type)
+            + (isSorted ? 1 + Encoding.UTF8.GetByteCount(bucket.AsSpan(1)) : Encoding.UTF8.GetByteCount(bucket));
         return bytes <= maxBytes ? null
             : new(ErrorCode.LimitExceeded,
                 $"The bucket and its type have {bytes} bytes; at most {maxBytes} are allowed.");
@@ -67,6 +71,7 @@ public static partial class TypedBucket
     public static string TypeOf(string name) => IsTyped(name) ? TypePart(name)[1..^1].ToString() : Default;
 
     /// <summary>Returns the bucket without its type, or "" for a type itself.</summary>
+    /// <remarks>A <see cref="SortedBucket"/> keeps its marker, so that <see cref="Name"/> restores the name.</remarks>
     public static string BucketOf(string name) => IsTyped(name) ? name[TypePart(name).Length..] : name;
 
     /// <summary>Attempts to split a name of any origin into a type and a bucket, without validating them.</summary>
@@ -78,9 +83,10 @@ public static partial class TypedBucket
         return isTyped;
     }
 
-    /// <summary>Formats an encoded name for display: <c>carts</c> or <c>kv/carts</c>.</summary>
+    /// <summary>Formats an encoded name for display: <c>carts</c>, <c>kv/carts</c> or <c>kv:sorted/carts</c>.</summary>
     public static string Show(string name) =>
         DataBucket.Is(name) ? Show(DataBucket.WithoutMarker(name))
+        : SortedBucket.Is(name) ? $"{TypeOf(name)}:sorted/{SortedBucket.WithoutMarker(BucketOf(name))}"
         : IsTyped(name) ? $"{TypeOf(name)}/{BucketOf(name)}" : name;
 
     /// <summary>Returns the name of the property entry whose presence marks a type as active.</summary>
@@ -106,6 +112,8 @@ public static partial class TypedBucket
         if (!IsTyped(name)) return Encoding.UTF8.GetBytes(name);
         var type = TypePart(name)[1..^1];
         var rest = name.AsSpan(type.Length + 2);
+        if (rest is [SortedBucket.Mark, ..])
+            return [.. Utf8(TypePart(name).ToString()), SortedBucket.MarkByte, .. Encoding.UTF8.GetBytes(rest[1..].ToString())];
         var restBytes = rest is [Mark] ? 1 : Encoding.UTF8.GetByteCount(rest);
         var bytes = new byte[2 + Encoding.UTF8.GetByteCount(type) + restBytes];
         bytes.AsSpan().Fill(MarkByte);
@@ -130,9 +138,12 @@ public static partial class TypedBucket
         if (!Utf8Encoding.IsValid(type)) return null;
         var name = OfType(Encoding.UTF8.GetString(type));
         if (rest is [MarkByte]) return name + Mark;
+        if (rest is [SortedBucket.MarkByte, ..])
+            return Utf8Encoding.IsValid(rest[1..]) ? name + SortedBucket.Mark + Encoding.UTF8.GetString(rest[1..]) : null;
         return Utf8Encoding.IsValid(rest) ? name + Encoding.UTF8.GetString(rest) : null;
     }
 
     private static string? ReadWithoutDataMarker(ReadOnlySpan<byte> utf8) =>
-        utf8[0] == MarkByte ? Read(utf8) : Utf8Encoding.IsValid(utf8) ? Encoding.UTF8.GetString(utf8) : null;
+        SortedBucket.Is(utf8) ? null
+        : utf8[0] == MarkByte ? Read(utf8) : Utf8Encoding.IsValid(utf8) ? Encoding.UTF8.GetString(utf8) : null;
 }

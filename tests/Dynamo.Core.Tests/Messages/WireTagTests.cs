@@ -66,11 +66,13 @@ public class WireTagTests
             + " NodeStopping=210 NodeStoppingReply=211",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
-            + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45", Numbers<RequestTag>());
+            + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
+            + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"
-            + " ConditionFailed=20 WatchPage=30 CurrentProperties=45",
+            + " ConditionFailed=20 WatchPage=30 CurrentProperties=45"
+            + " RangePage=50 Committed=51 Canceled=52 TokenReused=53 KeySnapshot=54",
             Numbers<OutcomeTag>());
 
         // Enums whose values are sent on the wire.
@@ -81,6 +83,8 @@ public class WireTagTests
         Assert.Equal(
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
+        Assert.Equal("Put=0 Delete=1 Check=2", Numbers<ActionKind>());
+        Assert.Equal("Conflict=0 KeyExists=1 KeyAbsent=2", Numbers<CancelReason>());
         Assert.Equal("Get=0 Set=1 CreateType=2 EnsureType=3", Numbers<AdminAction>());
         Assert.Equal("R=0 W=1 PR=2 PW=3 DW=4", Numbers<QuorumKind>());
         Assert.Equal($"Begin=0 {nameof(ListingStep.Continue)}=1 {nameof(ListingStep.Cancel)}=2", Numbers<ListingStep>());

@@ -116,6 +116,7 @@ internal static class WireCases
             Context = Any.Bytes(r, r.Below(40)),
         },
         Increment,
+        .. AnyTransaction.Requests,
         r => new OwnerReadRequest(Any.Key(r), r.Next(), r.Below(int.MaxValue), Any.GetOptions(r)),
         r => new WatchRequest(Any.Key(r).Bucket, Any.Bytes(r, r.Below(9)), Any.Text(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => new BucketAdminRequest((AdminAction)r.Below(4), Any.Key(r).Bucket, Any.Properties(r))
@@ -133,6 +134,7 @@ internal static class WireCases
         r => new NotFound(Any.Bytes(r, r.Below(40)), r.Chance(0.5) ? null : (long)r.Next()) { IsWithoutOwners = r.Chance(0.3) },
         r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)) { Version = r.Chance(0.5) ? 0 : (long)(r.Next() >> 1) },
         r => new ConditionFailed(r.Chance(0.5)),
+        .. AnyTransaction.Outcomes,
         r => new WatchPage(Any.Many(r, 5, Name), Any.Text(r), r.Chance(0.5)),
         r => new CurrentProperties(Any.Properties(r)),
         r => new Listing(MaybeBucket(r), Any.Many(r, 5, Name), r.Chance(0.5)),

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+
+using Dynamo.Core;
+
+namespace Dynamo.Testing;
+
+/// <summary>Random requests and outcomes of transactions and range reads.</summary>
+internal static class AnyTransaction
+{
+    public static readonly ImmutableArray<Func<Prng, ClientRequest>> Requests =
+    [
+        r => new RangeReadRequest(SortedKey(r), Range(r), r.Below(2000)) { Timeout = Any.MaybeSpan(r) },
+        r => new CommitRequest(Any.Many(r, 3, Action))
+        {
+            Token = r.Chance(0.5) ? null : new TransactionToken(Any.Text(r), r.Below(1000)),
+            Timeout = Any.MaybeSpan(r),
+        },
+        r => new ReadTogetherRequest(Any.Many(r, 4, SortedKey)) { Timeout = Any.MaybeSpan(r) },
+    ];
+
+    public static readonly ImmutableArray<Func<Prng, Outcome>> Outcomes =
+    [
+        Page,
+        r => new Committed(Any.Many(r, 4, static x => new Stored(Context(x), []) { Version = x.Below(1 << 30) })),
+        r => new Canceled(
+            Any.Many(r, 4, static x => new ActionFailure(x.Below(100), Any.Key(x), (CancelReason)x.Below(3)))),
+        _ => new TokenReused(),
+        r => new KeySnapshot(Any.Many(r, 3, static Outcome (x) =>
+            x.Chance(0.5) ? new Found(Any.Siblings(x), Context(x)) : new NotFound(Context(x), null))),
+    ];
+
+    public static Key SortedKey(Prng r) =>
+        Key.OfSorted("type", "bucket", [(byte)r.Below(256), .. Any.Bytes(r, r.Below(5))], Any.Bytes(r, r.Below(5)));
+
+    public static SortRange Range(Prng r) => new(Any.Bytes(r, r.Below(4)), MaybeBound(r), r.Chance(0.5));
+
+    public static ReadOnlyMemory<byte>? MaybeBound(Prng r)
+    {
+        if (r.Chance(0.5)) return null;
+        return Any.Bytes(r, r.Below(4));
+    }
+
+    private static byte[] Context(Prng r) => Any.Bytes(r, r.Below(40));
+
+    private static TransactionAction Action(Prng r) => new(
+        Any.Key(r), (ActionKind)r.Below(3), (WriteCondition)r.Below(4), r.Chance(0.5) ? null : Any.Value(r))
+    {
+        Context = Context(r),
+        Ttl = Any.MaybeSpan(r),
+    };
+
+    private static RangePage Page(Prng r)
+    {
+        var partition = SortedKey(r);
+        var items = Any.Many(r, 3, x =>
+            new KeyedValue(partition.WithSortKey(Any.Bytes(x, x.Below(5))), new Found(Any.Siblings(x), Context(x))));
+        return new RangePage(items, MaybeBound(r));
+    }
+}
