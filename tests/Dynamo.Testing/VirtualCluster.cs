@@ -214,6 +214,7 @@ public sealed partial class VirtualCluster
         {
             Scheduler = mail => Mail(self, mail),
             MonotonicTime = MonotonicCounterOf(self),
+            Loopback = message => _loopback(self, self, message) ? message : null,
         };
         Step(self, (machine, effects) => machine.Start(Now, effects));
     }

@@ -75,6 +75,9 @@ public static partial class BucketTypes
         GetRequest get => get.Key.Bucket,
         PutRequest put => put.Key.Bucket,
         ConsistentWriteRequest write => write.Key.Bucket,
+        CommitRequest { Actions: [var first, ..] } => first.Key.Bucket,
+        ReadTogetherRequest { Keys: [var first, ..] } => first.Bucket,
+        RangeReadRequest range => range.Partition.Bucket,
         UpdateRequest update => update.Key.Bucket,
         DeleteRequest delete => delete.Key.Bucket,
         IncrementRequest increment => increment.Key.Bucket,
@@ -106,6 +109,11 @@ public static partial class BucketTypes
         if (TypedBucket.IsActivation(bucket))
             return known.ContainsKey(TypedBucket.OfType(type)) ? null
                 : new(ErrorCode.NotFound, $"{type} is not an existing bucket type.");
+        if (SortedBucket.Is(bucket) && IsActive(bucket, known))
+            return SortedBucket.IsReserved(bucket) || known.GetValueOrDefault(TypedBucket.OfType(type))?.Properties?.Consistent != true
+                ? DynamoError.Invalid("A sorted bucket needs a name, and a bucket type that was created with consistent=true.")
+                : rings.RequireLevel(SortedBucket.Level,
+                    "Sorted buckets cannot be used until every member runs a version that supports them");
         if (!TypedBucket.IsType(bucket))
             return IsActive(bucket, known) ? null : new(ErrorCode.NotFound, UnknownTypeMessage(type));
         if (properties is null)

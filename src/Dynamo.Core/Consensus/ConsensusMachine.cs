@@ -75,6 +75,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case PaxosPrepare prepare when GroupForVote(from, prepare.Id, prepare.Key) is { } group:
                 group.Acceptor.OnPrepare(from, prepare);
                 break;
+            case RangeCheck check:
+                RangeRead.OnCheck(_node, _groups.Find(check.Partition), from, check);
+                break;
             case VersionAgeGet get:
                 var age = _node.Ages.AgeOf(_groups.Find(get.Key), get.Key, get.Version);
                 _node.Send(from, new VersionAgeReply(get.Id, age));
@@ -147,6 +150,7 @@ internal sealed class ConsensusMachine : INodeMachine
             Now = old.Now,
             Effects = old.Effects,
         };
+        _node.Stalled.Replace(old.Stalled);
         _groups = new GroupTable(_node, oldGroups.DamageReports);
         if (_node.Guard!.IsCleared) _groups.WakeAfter(ReloadDelay);
     }

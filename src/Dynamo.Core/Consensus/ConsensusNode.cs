@@ -22,6 +22,7 @@ internal sealed class ConsensusNode
         Ages = new VersionAges(() => MonotonicTime());
         Scheduler = new ConsensusScheduler(_random.Next());
         RowThrottle = new RowThrottle(this);
+        Stalled = new StalledRows(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
     }
 
@@ -61,6 +62,8 @@ internal sealed class ConsensusNode
     public ChosenBallots ChosenBallots { get; } = new();
 
     public RowThrottle RowThrottle { get; }
+
+    public StalledRows Stalled { get; }
 
     /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
     public ConcurrencyLimit Reconfigurations { get; }

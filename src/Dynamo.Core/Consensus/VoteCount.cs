@@ -13,6 +13,8 @@ internal struct VoteCount(GroupConfiguration configuration)
     /// <summary>Whether there is a majority if every awaited voter grants the request.</summary>
     public readonly bool MayReachMajority => BitOperations.PopCount(_granted | _awaited) >= configuration.Majority;
 
+    public readonly bool IsWaiting => _awaited != 0;
+
     public readonly bool IsUnanimous => BitOperations.PopCount(_granted) == configuration.Voters.Length;
 
     /// <summary>Notes that the request was sent to the voter with this index.</summary>

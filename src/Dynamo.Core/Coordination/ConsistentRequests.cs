@@ -5,7 +5,7 @@ internal static class ConsistentRequests
 {
     /// <summary>Returns the outcome of a request that a stopping node accepted but did not respond to.</summary>
     /// <remarks>A consistent write may have begun, and <see cref="NotReady"/> would let the client resend it.</remarks>
-    public static Outcome Interrupted(ClientRequest? request, string reason) => request is ConsistentWriteRequest
+    public static Outcome Interrupted(ClientRequest? request, string reason) => request is ConsistentWriteRequest or CommitRequest
         ? new Unavailable(QuorumKind.PW, 1, 0, MayTakeEffect: true)
         : new NotReady(reason);
 

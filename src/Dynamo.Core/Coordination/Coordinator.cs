@@ -10,16 +10,20 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Coordinator : INodeMachine
 {
+    private const int MaxRecoveries = 1024;
+
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
     private readonly CoordinatingNode _node;
     private readonly Dictionary<RequestId, InFlightRequest> _inFlight = [];
     private readonly PriorityQueue<RequestId, Instant> _deadlines = new();
+    private readonly Dictionary<Key, InFlightRecovery> _recoveries = [];
     private readonly RecentForwards _forwards = new();
     private readonly IncrementTickets _tickets;
     private ContextCodec _localCodec;
     private ContextCodec? _remoteCodec;
     private ulong _nextId;
+    private int _openCommits;
     private NodeDrain? _drain;
 
     // The latest ring state, the latest one whose earlier requests have all ended, and how many are still in flight.
@@ -33,7 +37,11 @@ public sealed class Coordinator : INodeMachine
     {
         _self = self;
         _settings = settings;
-        _node = new CoordinatingNode(self, settings, _localCodec = contexts) { Tickets = new TicketIssuer(entropy) };
+        _node = new CoordinatingNode(self, settings, _localCodec = contexts)
+        {
+            Tickets = new TicketIssuer(entropy),
+            Transactions = new TransactionSessions(settings, entropy),
+        };
         Admission = new AdmissionControl(settings);
         Background = new BackgroundPace(settings);
         _nextId = entropy >> 16;
@@ -136,6 +144,9 @@ public sealed class Coordinator : INodeMachine
             case BeginDrain when View is not null:
                 _drain ??= new NodeDrain(_settings, now);
                 break;
+            case RecoverRow row:
+                Recover(row, now, effects);
+                break;
             case ForwardPut forward:
                 OnForward(from, forward, now, effects);
                 break;
@@ -181,6 +192,7 @@ public sealed class Coordinator : INodeMachine
         foreach (var request in _inFlight.Values.Where(static r => !r.HasResponded).OrderBy(static r => r.Origin.Id.Value).ToList())
             Respond(request, request.Abandon(), now, effects);
         _inFlight.Clear();
+        _recoveries.Clear();
     }
 
     /// <summary>Throws if an invariant of a request's state machine is violated.</summary>
@@ -194,7 +206,21 @@ public sealed class Coordinator : INodeMachine
     private InFlightRequest? Find(RequestId id) => _inFlight.GetValueOrDefault(id);
 
     private bool HasCallsAt(NodeId voter) =>
-        _inFlight.Values.OfType<InFlightConsistent>().Any(request => request.IsCalling(voter));
+        _inFlight.Values.OfType<InFlightCalls>().Any(request => request.IsCalling(voter));
+
+    // Recovery releases locks, so it bypasses admission control.
+    private void Recover(RecoverRow row, Instant now, Effects effects)
+    {
+        if (View is not { SelfIndex: >= 0 } || _drain is not null || _recoveries.Count == MaxRecoveries) return;
+        var recovery = new InFlightRecovery(_node, new RequestOrigin(NextId(), default, now, IsTraced: false), row);
+        if (!_recoveries.TryAdd(row.Key, recovery)) return;
+        recovery.HasResponded = true;
+        _inFlight.Add(recovery.Origin.Id, recovery);
+        recovery.SetDeadline(now, null);
+        recovery.Start(now, effects);
+        recovery.TakeLag();
+        Advance(recovery, now, effects);
+    }
 
     // Called after every input: responds once the outcome is known, then removes the request or schedules its timer.
     private void Advance(InFlightRequest request, Instant now, Effects effects)
@@ -210,6 +236,7 @@ public sealed class Coordinator : INodeMachine
         if (request.IsFinished)
         {
             _inFlight.Remove(request.Origin.Id);
+            if (request is InFlightRecovery recovery) _recoveries.Remove(recovery.Row);
             DropFinishedDeadlines();
             if (request.PredatesRingState && --_earlierRequests == 0) ReportEnded(effects);
             return;
@@ -231,6 +258,7 @@ public sealed class Coordinator : INodeMachine
     {
         request.HasResponded = true;
         if (request.IsOpen) Open--;
+        if (request is InFlightCommit { IsOpen: true }) effects.Observe(new Observation.TransactionsOpen(--_openCommits));
         request.IsOpen = false;
         var replyTo = request.Origin.ReplyTo;
         if (replyTo.IsOwnClient)
@@ -303,6 +331,7 @@ public sealed class Coordinator : INodeMachine
 
         _inFlight.Add(origin.Id, request);
         if (request.IsOpen = requested is not ListRequest) Open++;
+        if (request is InFlightCommit) effects.Observe(new Observation.TransactionsOpen(++_openCommits));
         request.SetDeadline(now, remaining);
         // With an outdated ring, reads would miss data and writes would go to former owners. Until the ring is
         // confirmed, client requests are held and forwarded ones are returned to their sender.
@@ -328,6 +357,9 @@ public sealed class Coordinator : INodeMachine
         IncrementRequest add =>
             new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
         ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
+        CommitRequest commit => new InFlightCommit(_node, origin, commit),
+        ReadTogetherRequest read => new InFlightReadTogether(_node, origin, read),
+        RangeReadRequest range => new InFlightRange(_node, origin, range),
         AcceptLossRequest accept => new InFlightAcceptLoss(_node, origin, accept),
         SafetyRequest safety => new InFlightSafetySurvey(_node, origin, safety),
         VersionLimitRequest limit => new InFlightVersionLimit(_node, origin, limit),
@@ -369,7 +401,8 @@ public sealed class Coordinator : INodeMachine
         if (View.SelfIndex < 0) return new NotReady($"{_self} is not a member of the cluster.");
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
-        if ((BucketTypes.Reject(request, View) ?? ConsistentRequests.Reject(request, View)
+        if ((TransactionChecks.RejectMalformed(request, _settings) ?? BucketTypes.Reject(request, View)
+            ?? TransactionChecks.RejectUnsupported(request, View) ?? ConsistentRequests.Reject(request, View)
             ?? FindRequest.Reject(request, View.Rings)
             ?? Expiry.Reject(request, View.Rings) ?? DataTypes.Reject(request, View, _settings)) is { } rejection)
             return rejection;
@@ -387,6 +420,9 @@ public sealed class Coordinator : INodeMachine
         OwnerReadRequest read => read.Options.Timeout,
         PutRequest put => put.Options.Timeout,
         ConsistentWriteRequest write => write.Options.Timeout,
+        CommitRequest commit => commit.Timeout,
+        ReadTogetherRequest read => read.Timeout,
+        RangeReadRequest range => range.Timeout,
         AcceptLossRequest accept => accept.Timeout,
         VersionLimitRequest limit => limit.Timeout,
         UpdateRequest update => update.Options.Timeout,
@@ -479,7 +515,7 @@ public sealed class Coordinator : INodeMachine
         ForwardReply reply => OutcomeNames.Of(reply.Outcome),
         VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : TraceLabelOf(reply.Refusal, CopyState.Durable),
         ListPageReply or IndexPageReply => "page",
-        ConsistentReply reply => reply.Status == CallStatus.Done ? "chosen" : "rejected",
+        ConsistentReply reply => reply.Status is CallStatus.Done or CallStatus.Rows ? "chosen" : "rejected",
         VersionAgeReply => "age",
         OutlineGetReply => "outlines",
         _ => "accepted",

@@ -232,6 +232,7 @@ public sealed partial class ListCoordinator
         var names = ImmutableArray.CreateBuilder<ReadOnlyMemory<byte>>(keys.Length);
         foreach (var key in keys)
         {
+            if (SortedBucket.IsReserved(key.Bucket)) continue;
             if (_request.Bucket is { } bucket && !TypedBucket.IsType(bucket)) names.Add(key.UserName.ToArray());
             else if (_buckets.Add(DataBucket.WithoutMarker(key.Bucket))) names.Add(TypedBucket.BucketPart(key.ToPlain().BucketUtf8).ToArray());
         }

@@ -127,6 +127,7 @@ public static partial class RecordCodec
             var path = from.Bytes(Key.MaxNameBytes);
             if (!DataPath.TryRead(path, out _)) from.Fail("A CRDT row has an invalid path.");
             if (IsRowSet(from.Rest)) from.Fail("A CRDT row contains nested rows.");
+            if (HasIntent(from.Rest)) from.Fail("A CRDT row has an intent.");
             rows.Add(new DataRow(path.ToArray(), from.Failed ? Record.Empty : ReadRecord(ref from)));
         }
 

@@ -12,7 +12,7 @@ namespace Dynamo.Core;
 ///   sibling: node, generation, counter, timestamp, kind (0 tombstone, 1 value, 2 expiring value, 3 expired value),
 ///            for kinds 2 and 3: expiry time (microseconds since the Unix epoch),
 ///            for kinds 1 and 2: content type, content encoding, metadata count, (name, text)*, body
-///   record:  vector, sibling count, sibling*
+///   record:  optional intent, vector, sibling count, sibling*
 ///   CRDT rows (wire only): 16383, count, (path, record)*
 /// </code>
 /// A node is written as 0 and its name when a record first mentions it, and afterwards as k, meaning the k-th node
@@ -54,6 +54,7 @@ public static partial class RecordCodec
         }
 
         var nodes = default(NodeTable);
+        WriteIntent(to, record.Intent);
         Write(to, record.Clock, ref nodes);
         Write(to, record.Siblings, ref nodes);
     }
@@ -168,20 +169,29 @@ public static partial class RecordCodec
         if (IsRowSet(bytes)) return TryReadRows(bytes, out record, out error);
         var reader = new WireReader(bytes);
         record = Record.Empty;
+        var intent = ReadIntent(ref reader, bytes);
         Read(ref reader, bytes, out var clock, out var siblings);
         reader.End();
+        if (intent is not null && siblings.Length != 1) reader.Fail("A locked record must have exactly one version.");
         error = reader.Error ?? "";
         if (reader.Failed) return false;
-        if (Record.TryCreate(clock, siblings, bytes, out record)) return true;
+        if (Record.TryCreate(clock, siblings, bytes, out record))
+        {
+            record = record.WithIntent(intent, bytes);
+            return true;
+        }
+
         error = "A record's siblings are out of order or not covered by its clock.";
         record = Record.Empty;
         return false;
     }
 
     /// <summary>Decodes the clock and siblings of an encoding that is known to be valid.</summary>
-    internal static void ReadParts(byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings)
+    internal static void ReadParts(
+        byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings, out Intent? intent)
     {
         var reader = new WireReader(bytes);
+        intent = ReadIntent(ref reader, bytes);
         Read(ref reader, bytes, out clock, out siblings);
         if (reader.Failed) throw new UnreachableException($"A validated record cannot be decoded: {reader.Error}");
     }
@@ -213,8 +223,10 @@ public static partial class RecordCodec
         }
     }
 
+    // Skips everything before the siblings.
     private static void SkipRanges(ref WireReader from)
     {
+        SkipIntent(ref from);
         for (var ranges = from.Count(MaxRanges); ranges > 0 && !from.Failed; ranges--)
         {
             SkipNode(ref from);
@@ -343,6 +355,7 @@ public static partial class RecordCodec
     /// <summary>Consumes the next record and returns its digest.</summary>
     internal static ulong DigestOfNext(ref WireReader from)
     {
+        SkipIntent(ref from);
         var rest = from.Rest;
         SkipRanges(ref from);
         var hash = Hash(rest[..^from.Remaining], 0);
@@ -374,10 +387,13 @@ public static partial class RecordCodec
     {
         var bytes = ToBytes(record);
         var from = new WireReader(bytes);
+        var intent = ReadIntent(ref from, bytes);
+        var start = from.Position;
         SkipRanges(ref from);
         var siblings = from.Count(MaxSiblings);
-        var to = new WireWriter(from.Position + (siblings * 2 * MinSiblingBytes));
-        to.Raw(bytes.AsSpan(0, from.Position));
+        var to = new WireWriter(from.Position - start + (siblings * 2 * MinSiblingBytes));
+        WriteIntent(to, intent?.Header());
+        to.Raw(bytes.AsSpan(start, from.Position - start));
         for (; siblings > 0 && !from.Failed; siblings--)
         {
             var begin = from.Position;

@@ -51,6 +51,9 @@ public sealed class NodeCounters
     /// <inheritdoc cref="Observation.GroupsUnsettled"/>
     internal int GroupsUnsettled { get; private set; }
 
+    /// <summary>The counters and gauges of transactions.</summary>
+    internal TransactionCounts Transactions { get; private set; }
+
     /// <summary>The number of waiting watch requests, and the size of the change logs in bytes.</summary>
     internal (int Watchers, long LogBytes) Watches { get; private set; }
 
@@ -88,6 +91,9 @@ public sealed class NodeCounters
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;
+                break;
+            case Observation.TransactionsOpen or Observation.LocksHeld or Observation.LockRecovered:
+                Transactions = Transactions.After(observation);
                 break;
             case Observation.ClockCompared clock:
                 ClocksAhead = ClocksAhead.SetItem(clock.Node, clock.Ahead);
@@ -147,6 +153,9 @@ public sealed class NodeCounters
             case "get":
                 _gets.Value++;
                 if (!ended.Outcome.IsSuccess) Add(CounterNames.GetErrors);
+                break;
+            case "commit":
+                Transactions = Transactions.After(ended);
                 break;
             case "put" or "delete" or "increment":
                 _puts.Value++;

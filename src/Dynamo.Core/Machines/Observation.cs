@@ -39,6 +39,15 @@ public abstract record Observation
     /// <summary>The number of consensus groups in which this node is waiting for, or taking part in, a change.</summary>
     internal sealed record GroupsUnsettled(int Count) : Observation;
 
+    /// <summary>The number of commits that this node is coordinating.</summary>
+    internal sealed record TransactionsOpen(int Count) : Observation;
+
+    /// <summary>The intents in this node's rows, and the transactions among them that recovery has failed to end.</summary>
+    internal sealed record LocksHeld(int LockedKeys, int StalledTransactions) : Observation;
+
+    /// <summary>This node resolved an intent that its coordinator had left behind.</summary>
+    internal sealed record LockRecovered(Key Key) : Observation;
+
     /// <summary>A requested repair has compared all replicas.</summary>
     /// <param name="Pairs">The number of pairs of a local replica and another owner.</param>
     /// <param name="KeysRepaired">The number of keys repaired.</param>

@@ -8,7 +8,9 @@ namespace Dynamo.Core;
 public sealed class RequestHistograms
 {
     // With so few interned strings, a linear search is faster than a dictionary and allocates nothing.
-    private static readonly string[] Operations = ["get", "put", "delete", "increment", "list", "find", "owner_get"];
+    private static readonly string[] Operations =
+        ["get", "put", "delete", "increment", "list", "find", "owner_get", "commit", "read_together", "range"];
+
     private readonly Histogram?[,] _latencies = new Histogram?[Operations.Length, OutcomeNames.All.Length];
     private readonly Histogram _siblings = new(Histogram.Numbers);
     private readonly Histogram _read = new(Histogram.Bytes);
@@ -56,7 +58,7 @@ public sealed class RequestHistograms
 }
 
 /// <summary>The latency histogram for one operation and outcome.</summary>
-/// <param name="Operation">"get", "put", "delete", "increment", "list", "find" or "owner_get".</param>
+/// <param name="Operation">"get", "put", "delete", "increment", "list", "find", "owner_get", "commit", "read_together" or "range".</param>
 /// <param name="Outcome">One of <see cref="OutcomeNames.All"/>.</param>
 /// <param name="Seconds">The latencies, in seconds.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -70,7 +72,7 @@ public static class OutcomeNames
     public static readonly ImmutableArray<string> All =
     [
         "found", "not_found", "stored", "listed", "unavailable", "timed_out", "too_large", "bad_context", "bad_request",
-        "overloaded", "not_ready", "other", "condition_failed",
+        "overloaded", "not_ready", "other", "condition_failed", "conflict",
     ];
 
     /// <summary>Returns the name of an outcome.</summary>
@@ -79,19 +81,20 @@ public static class OutcomeNames
     /// <summary>Returns the index of an outcome's name in <see cref="All"/>.</summary>
     public static int IndexOf(Outcome outcome) => outcome switch
     {
-        Found => 0,
+        Found or KeySnapshot => 0,
         NotFound or OwnerRead { Versions: 0 } => 1,
         OwnerRead owner => owner.Shown is NotFound ? 1 : 0,
-        Stored => 2,
-        Listing or Matches => 3,
+        Stored or Committed => 2,
+        Listing or Matches or RangePage => 3,
         Unavailable => 4,
         TimedOut => 5,
         TooLarge => 6,
         BadContext => 7,
-        BadRequest => 8,
+        BadRequest or TokenReused => 8,
         Overloaded => 9,
         NotReady => 10,
-        ConditionFailed => 12,
+        Canceled { IsConflict: true } => 13,
+        ConditionFailed or Canceled => 12,
         _ => 11,
     };
 }

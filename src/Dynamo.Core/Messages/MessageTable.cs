@@ -32,7 +32,7 @@ internal static class MessageTable
         IncrementTicket => new(Tag.IncrementTicket, 0, To.Coordinator, Request),
 
         // Consistent buckets.
-        ConsistentCall => new(Tag.ConsistentCall, 6, To.Consensus, Request),
+        ConsistentCall m => new(Tag.ConsistentCall, m is { Operation.IsTransactional: true } ? 7 : 6, To.Consensus, Request),
         ConsistentReply => new(Tag.ConsistentReply, 6, To.Coordinator, Request),
         PaxosPrepare => new(Tag.PaxosPrepare, 6, To.Consensus, Request),
         PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
@@ -40,6 +40,8 @@ internal static class MessageTable
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
         VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),
+        RangeCheck => new(Tag.RangeCheck, 7, To.Consensus, Request),
+        RangeCheckReply => new(Tag.RangeCheckReply, 7, To.Consensus, Request),
         TombstoneCheck => new(Tag.TombstoneCheck, 6, To.Consensus),
         TombstoneCheckReply => new(Tag.TombstoneCheckReply, 6, To.Consensus),
         TombstoneRemove => new(Tag.TombstoneRemove, 6, To.Consensus),
@@ -62,7 +64,7 @@ internal static class MessageTable
         MarkReply => new(Tag.MarkReply, MarkReport.Level, To.Consensus),
         HeldMessage => new(NodeLocal, 0, To.Consensus),
         RollbackDetected or ConsistentRowsImported => new(NodeLocal, 0, To.Membership),
-        VoterRestarted or PeerDisconnected or BeginDrain => new(NodeLocal, 0, To.Coordinator),
+        VoterRestarted or PeerDisconnected or BeginDrain or RecoverRow => new(NodeLocal, 0, To.Coordinator),
         NodeStopping => new(Tag.NodeStopping, 7, To.Coordinator),
         NodeStoppingReply => new(Tag.NodeStoppingReply, 7, To.Coordinator),
 

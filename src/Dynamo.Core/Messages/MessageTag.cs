@@ -89,6 +89,8 @@ internal enum MessageTag : byte
     PropertySyncReply = 201,
     NodeStopping = 210,
     NodeStoppingReply = 211,
+    RangeCheck = 220,
+    RangeCheckReply = 221,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>

@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 // The messages of consistent buckets.
 public static partial class WireCodec
 {
-    private delegate T ReadElement<out T>(ref WireReader from);
+    internal delegate T ReadElement<out T>(ref WireReader from);
 
     internal static void Write(WireWriter to, Ballot ballot) => to.Number((ulong)ballot.Value);
 
@@ -20,7 +20,7 @@ public static partial class WireCodec
     private static bool IsConsensus(MessageTag tag) =>
         tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
-            or MessageTag.PageGet or MessageTag.PageMatch
+            or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
@@ -42,6 +42,7 @@ public static partial class WireCodec
                 to.Byte((byte)m.Status);
                 to.Fixed64(m.Session);
                 RecordCodec.Write(to, m.Record);
+                if (m.Status == CallStatus.Rows) RangeRows(to, m.Rows!);
                 break;
             case PaxosPrepare m:
                 Id(to, m.Id);
@@ -75,6 +76,20 @@ public static partial class WireCodec
             case VersionAgeReply m:
                 Id(to, m.Id);
                 to.Signed(m.Age.Ticks);
+                break;
+            case RangeCheck m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Partition);
+                to.Count(m.Epoch);
+                SortRange(to, m.Range);
+                to.Count(m.Count);
+                to.Fixed64((ulong)(m.Digest >> 64));
+                to.Fixed64((ulong)m.Digest);
+                break;
+            case RangeCheckReply m:
+                Id(to, m.Id);
+                to.Byte((byte)m.Result);
+                Page(to, m.Rows, row => Row(to, row));
                 break;
             case TombstoneCheck m:
                 Id(to, m.Id);
@@ -181,9 +196,12 @@ public static partial class WireCodec
         MessageTag.ConsistentCall => new ConsistentCall(
             Id(ref from), new WriteTicket(from.Fixed64(), from.Fixed64(), from.Number()), KeyWithPosition(ref from),
             Operation(ref from), Span(ref from)),
-        MessageTag.ConsistentReply => new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.UntrustedClock), from.Fixed64(),
-            RecordCodec.ReadRecord(ref from)),
+        MessageTag.ConsistentReply => ReadConsistentReply(ref from),
+        MessageTag.RangeCheck => new RangeCheck(
+            Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch), SortRange(ref from),
+            from.Count(RangeReadRequest.MaxLimit), new UInt128(from.Fixed64(), from.Fixed64())),
+        MessageTag.RangeCheckReply =>
+            new RangeCheckReply(Id(ref from), Enum(ref from, RangeCheckResult.Abstained), Page(ref from, Row)),
         MessageTag.PaxosPrepare =>
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
@@ -233,11 +251,30 @@ public static partial class WireCodec
         to.Bool(operation.Value is not null);
         if (operation.Value is not null) RecordCodec.Write(to, operation.Value);
         OptionalSpan(to, operation.Ttl);
+        if (operation.Intent is not null) RecordCodec.WriteIntent(to, operation.Intent);
+        if (operation.Range is null) return;
+        SortRange(to, operation.Range);
+        to.Count(operation.Limit);
     }
 
-    private static ConsistentOperation Operation(ref WireReader from) => new(
-        Enum(ref from, OperationKind.Write), Enum(ref from, WriteCondition.Unchanged), from.Signed(),
-        from.Bool() ? RecordCodec.ReadValue(ref from) : null, OptionalSpan(ref from));
+    private static ConsistentOperation Operation(ref WireReader from)
+    {
+        var operation = new ConsistentOperation(
+            Enum(ref from, OperationKind.Range), Enum(ref from, WriteCondition.Unchanged), from.Signed(),
+            from.Bool() ? RecordCodec.ReadValue(ref from) : null, OptionalSpan(ref from));
+        if (operation.Kind == OperationKind.Range)
+            return operation with { Range = SortRange(ref from), Limit = from.Count(RangeReadRequest.MaxLimit) };
+        if (operation.Kind is not (OperationKind.Lock or OperationKind.Apply or OperationKind.Discard)) return operation;
+        if (!RecordCodec.HasIntent(from.Rest)) from.Fail("An operation lacks its intent.");
+        return operation with { Intent = RecordCodec.ReadIntent(ref from) };
+    }
+
+    private static ConsistentReply ReadConsistentReply(ref WireReader from)
+    {
+        var reply = new ConsistentReply(
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.Rows), from.Fixed64(), RecordCodec.ReadRecord(ref from));
+        return reply.Status == CallStatus.Rows ? reply with { Rows = RangeRows(ref from) } : reply;
+    }
 
     private static void Group(WireWriter to, GroupId group)
     {
@@ -280,13 +317,13 @@ public static partial class WireCodec
     private static RowEntry Row(ref WireReader from) =>
         new(Key(ref from), ReadBallot(ref from), from.Bool(), RecordCodec.ReadRecord(ref from));
 
-    private static void Page<T>(WireWriter to, ImmutableArray<T> elements, Action<T> write)
+    internal static void Page<T>(WireWriter to, ImmutableArray<T> elements, Action<T> write)
     {
         to.Count(elements.Length);
         foreach (var element in elements) write(element);
     }
 
-    private static ImmutableArray<T> Page<T>(ref WireReader from, ReadElement<T> read)
+    internal static ImmutableArray<T> Page<T>(ref WireReader from, ReadElement<T> read)
     {
         var elements = ImmutableArray.CreateBuilder<T>();
         for (var left = from.Count(MaxListed); left > 0 && !from.Failed; left--) elements.Add(read(ref from));

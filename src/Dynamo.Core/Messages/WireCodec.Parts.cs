@@ -84,13 +84,13 @@ public static partial class WireCodec
 
     private static Key? OptionalKey(ref WireReader from) => from.Bool() ? Key(ref from) : null;
 
-    private static void Keys(WireWriter to, ImmutableArray<Key> keys)
+    internal static void Keys(WireWriter to, ImmutableArray<Key> keys)
     {
         to.Count(keys.Length);
         foreach (var key in keys) Key(to, key);
     }
 
-    private static ImmutableArray<Key> Keys(ref WireReader from)
+    internal static ImmutableArray<Key> Keys(ref WireReader from)
     {
         var count = from.Count(MaxListed);
         if (count == 0 || !from.HasRoomFor(count, MinKeyBytes)) return [];

@@ -90,7 +90,7 @@ public static partial class WireCodec
         _ => null,
     };
 
-    private static void Action(WireWriter to, TransactionAction action)
+    internal static void Action(WireWriter to, TransactionAction action)
     {
         Key(to, action.Key);
         to.Byte((byte)action.Kind);
@@ -163,6 +163,26 @@ public static partial class WireCodec
         }
 
         return items.DrainToImmutable();
+    }
+
+    private static void RangeRows(WireWriter to, RangeRows page)
+    {
+        to.Count(page.Rows.Length);
+        for (var i = 0; i < page.Rows.Length; i++)
+        {
+            NextItemKey(to, page.Rows[i].Key, isFirst: i == 0);
+            RecordCodec.Write(to, page.Rows[i].Record);
+        }
+
+        OptionalBound(to, page.ContinueAfter);
+    }
+
+    private static RangeRows RangeRows(ref WireReader from)
+    {
+        var rows = ImmutableArray.CreateBuilder<RangeRow>();
+        for (var left = from.Count(MaxListed); left > 0 && !from.Failed; left--)
+            rows.Add(new RangeRow(NextItemKey(ref from, rows.Count == 0 ? null : rows[0].Key), RecordCodec.ReadRecord(ref from)));
+        return new RangeRows(rows.DrainToImmutable(), OptionalBound(ref from));
     }
 
     // The items of a page share their bucket, partition key and position, which only the first one carries.

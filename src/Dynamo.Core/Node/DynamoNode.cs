@@ -116,6 +116,9 @@ public sealed partial class DynamoNode
     /// <remarks>It must preserve the order within each mailbox. The default picks the oldest input.</remarks>
     internal Func<IReadOnlyList<MailboxInput>, int> Scheduler { private get; init; } = static _ => 0;
 
+    /// <summary>The path of a message from this node to itself, which returns the message to deliver, or null.</summary>
+    internal Func<Message, Message?> Loopback { private get; init; } = static message => message;
+
     /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
     internal Func<TimeSpan> MonotonicTime { private get; init; } = static () => TimeSpan.Zero;
 
@@ -387,7 +390,7 @@ public sealed partial class DynamoNode
             switch (effect)
             {
                 case Effect.Send send when send.To == Self:
-                    _machines.Deliver(Self, send.Message, _router);
+                    if (Loopback(send.Message) is { } message) _machines.Deliver(Self, message, _router);
                     break;
                 case Effect.Send send when mailbox == _gate:
                     effects.Send(send.To, _fenceGate.Stamp(send.To, send.Message));

@@ -69,6 +69,20 @@ public sealed partial class Key
     internal Key WithSortKey(ReadOnlySpan<byte> sortKey) =>
         new(Bucket, _bucketUtf8, [.. HashedPart(_name), Separator, .. sortKey], Position);
 
+    /// <summary>Returns a scan bound that follows every lower key of the bucket, and precedes this one.</summary>
+    internal Key Predecessor()
+    {
+        if (_name[^1] == 0) return new Key(Bucket, _bucketUtf8, _name[..^1], Position);
+        var name = new byte[MaxNameBytes];
+        name.AsSpan().Fill(byte.MaxValue);
+        _name.CopyTo(name, 0);
+        name[_name.Length - 1]--;
+        return new Key(Bucket, _bucketUtf8, name, Position);
+    }
+
+    /// <summary>Returns the lowest scan bound above all keys with this one's partition key.</summary>
+    internal Key AfterPartitionKey() => new(Bucket, _bucketUtf8, [.. HashedPart(_name), Separator + 1], Position);
+
     /// <summary>Returns whether a key is in the same sorted bucket as this one, with the same partition key.</summary>
     internal bool SharesPartitionKeyWith(Key other) => BucketUtf8.SequenceEqual(other.BucketUtf8)
         && other.Name.StartsWith(_name.AsSpan(0, _name.Length - SortKey.Length));

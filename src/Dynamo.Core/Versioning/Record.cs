@@ -18,6 +18,7 @@ public sealed class Record : IEquatable<Record>
     // published last, so a thread that sees it also sees the siblings.
     private VersionVector? _clock;
     private ImmutableArray<Sibling> _siblings;
+    private Intent? _intent;
     private byte[]? _bytes;
 
     private Record(VersionVector? clock, ImmutableArray<Sibling> siblings, byte[]? bytes = null)
@@ -40,6 +41,16 @@ public sealed class Record : IEquatable<Record>
         {
             if (Volatile.Read(ref _clock) is null) ReadBytes();
             return _siblings;
+        }
+    }
+
+    /// <summary>The lock of a transaction on a consistent key, or null. It is no version, so merges ignore it.</summary>
+    internal Intent? Intent
+    {
+        get
+        {
+            if (Volatile.Read(ref _clock) is null) ReadBytes();
+            return _intent;
         }
     }
 
@@ -77,7 +88,13 @@ public sealed class Record : IEquatable<Record>
     }
 
     /// <summary>A cheap estimate of the record's size in bytes.</summary>
-    internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes;
+    internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes + (_intent?.Next?.Value?.Body.Length ?? 0);
+
+    /// <summary>Returns the same versions with another intent, or with none.</summary>
+    /// <param name="intent">The intent.</param>
+    /// <param name="bytes">The encoding of the result, if it is known.</param>
+    internal Record WithIntent(Intent? intent, byte[]? bytes = null) =>
+        ReferenceEquals(intent, Intent) ? this : new Record(Clock, Siblings, bytes) { _intent = intent };
 
     /// <summary>Wraps a trusted encoding, which is parsed on first use.</summary>
     internal static Record OfBytes(byte[] bytes) => new(null, default, bytes);
@@ -255,13 +272,13 @@ public sealed class Record : IEquatable<Record>
     public bool Equals(Record? other) =>
         ReferenceEquals(this, other)
         || (other is not null && Clock.Equals(other.Clock) && Siblings.AsSpan().SequenceEqual(other.Siblings.AsSpan())
-            && Equals(Rows, other.Rows));
+            && Equals(Rows, other.Rows) && Equals(Intent, other.Intent));
 
     public override bool Equals(object? obj) => Equals(obj as Record);
 
     public override int GetHashCode() => Clock.GetHashCode();
 
-    public override string ToString() => Rows?.ToString() ?? $"{Clock}[{string.Join("; ", Siblings)}]";
+    public override string ToString() => Rows?.ToString() ?? $"{Clock}[{string.Join("; ", Siblings)}]{Intent}";
 
     private ImmutableArray<Sibling> WithoutHidden(Instant now) => Siblings.RemoveAll(sibling => sibling.IsHidden(now));
 
@@ -270,8 +287,9 @@ public sealed class Record : IEquatable<Record>
 
     private VersionVector ReadBytes()
     {
-        RecordCodec.ReadParts(Bytes!, out var clock, out var siblings);
+        RecordCodec.ReadParts(Bytes!, out var clock, out var siblings, out var intent);
         _siblings = siblings;
+        _intent = intent;
         Volatile.Write(ref _clock, clock);
         return clock;
     }

@@ -59,7 +59,7 @@ internal sealed class ChangeReporter(NodeId self, Func<ClusterView?> latestView)
     {
         if (latestView() is not { } view) return false;
         if (!ReferenceEquals(view, _cached.View) || bucket != _cached.Bucket)
-            _cached = (view, bucket, view.PropertiesOf(bucket).Watch);
+            _cached = (view, bucket, view.PropertiesOf(bucket).Watch && !SortedBucket.IsReserved(bucket));
         return _cached.IsWatched;
     }
 }

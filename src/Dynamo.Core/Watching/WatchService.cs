@@ -192,6 +192,7 @@ internal sealed class WatchService : INodeMachine
         if (_view.Rings is { IsAsking: true }) return new NotReady(RingState.AskingSentence(_view.Self));
         if (_view.SelfIndex < 0) return new NotReady($"{_view.Self} is not a member of the cluster.");
         if (BucketTypes.Reject(new ListRequest(bucket), _view) is { } unknownType) return unknownType;
+        if (TransactionChecks.RejectUnsupported(new ListRequest(bucket), _view) is { } unsupported) return unsupported;
         return _view.PropertiesOf(bucket).Watch
             ? null
             : new BadRequest(

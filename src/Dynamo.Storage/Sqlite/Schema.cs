@@ -35,11 +35,17 @@ internal static class Schema
     public const int Version = 3;
 
     /// <summary>The format version while the redo log holds writes, which a release without it would lose.</summary>
-    /// <remarks>Higher versions are rejected.</remarks>
     public const int VersionWithRedoLog = 5;
 
     /// <summary>The format in which version 0.4.0 leaves a redo log. It is read, but not written.</summary>
     public const int FirstVersionWithRedoLog = 4;
+
+    /// <summary>The format that replaces <see cref="Version"/> for good once a row has a sorted key or an intent.</summary>
+    /// <remarks>Earlier releases would take such rows for corrupt ones. The tables are the same.</remarks>
+    public const int TransactionalVersion = 7;
+
+    /// <summary>The <see cref="TransactionalVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
+    public const int TransactionalVersionWithRedoLog = 8;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -95,7 +101,28 @@ internal static class Schema
         "CREATE TABLE IF NOT EXISTS size (p INTEGER PRIMARY KEY, records INTEGER NOT NULL, bytes INTEGER NOT NULL)";
 
     /// <summary>Returns whether a database of a format version lacks writes that are in a redo log.</summary>
-    public static bool HasRedoLog(long version) => version is FirstVersionWithRedoLog or VersionWithRedoLog;
+    public static bool HasRedoLog(long version) =>
+        version is FirstVersionWithRedoLog or VersionWithRedoLog or TransactionalVersionWithRedoLog;
+
+    /// <summary>Records in the open transaction whether the redo log holds writes.</summary>
+    public static void SetHasRedoLog(Connection connection, bool hasRedoLog)
+    {
+        var current = connection.Number("PRAGMA user_version");
+        var version = current >= TransactionalVersion
+            ? hasRedoLog ? TransactionalVersionWithRedoLog : TransactionalVersion
+            : hasRedoLog ? VersionWithRedoLog : Version;
+        if (version != current) connection.Execute($"PRAGMA user_version = {version}");
+    }
+
+    /// <summary>Raises the format to a transactional one in the open transaction.</summary>
+    /// <remarks>A redo log of format 4 holds no row that needs this, and is replaced before any other write.</remarks>
+    public static void SetTransactional(Connection connection)
+    {
+        var current = connection.Number("PRAGMA user_version");
+        if (current >= TransactionalVersion) return;
+        var version = HasRedoLog(current) ? TransactionalVersionWithRedoLog : TransactionalVersion;
+        connection.Execute($"PRAGMA user_version = {version}");
+    }
 
     /// <summary>Creates or checks the tables, then durably increments and returns the open count (first: 1).</summary>
     /// <exception cref="StorageOpenException">The file belongs to another program or a newer version.</exception>
@@ -131,9 +158,10 @@ internal static class Schema
     /// <exception cref="StorageOpenException">It is a newer one.</exception>
     public static void CheckVersion(long version, string path)
     {
-        if (version > VersionWithRedoLog)
+        if (version > TransactionalVersionWithRedoLog)
             throw new StorageOpenException(
-                $"{path} was written by a newer Dynamo: its format is {version}, and this version supports up to {VersionWithRedoLog}.");
+                $"{path} was written by a newer Dynamo: its format is {version}, "
+                + $"and this version supports up to {TransactionalVersionWithRedoLog}.");
     }
 
     /// <summary>Rejects a database that is not a Dynamo store.</summary>

@@ -23,6 +23,7 @@ internal sealed class WriterConnection : Connection
     private readonly IndexTable _index;
     private readonly Func<long> _nextLargeId;
     private Statement? _selectRecord;
+    private bool _isFormatTransactional;
 
     /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
     public WriterConnection(string path, SqliteOptions options, RowCache cache, Memtable memtable, Func<long> nextLargeId)
@@ -113,6 +114,7 @@ internal sealed class WriterConnection : Connection
     {
         if (InTransaction) _ = raw.sqlite3_exec(Handle, "ROLLBACK");
         _index.ClearFieldCache();
+        _isFormatTransactional = false;
         return !InTransaction;
     }
 
@@ -282,6 +284,12 @@ internal sealed class WriterConnection : Connection
 
     private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
     {
+        if (!_isFormatTransactional && (key.IsSorted || RecordCodec.HasIntent(inline)))
+        {
+            Schema.SetTransactional(this);
+            _isFormatTransactional = true;
+        }
+
         var sum = Rows.RecordChecksum(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
         _putRecord.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name).Bind(4, (long)kind).Bind(5, sum)
             .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, inline).Bind(9, large).Run();

@@ -57,7 +57,7 @@ public sealed class MessageTableTests
         + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply "
-        + "PaxosAccept PaxosPrepare PaxosRead PaxosReply ReplicaDigest ReplicaDigestReply "
+        + "PaxosAccept PaxosPrepare PaxosRead PaxosReply RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
         + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAgeGet VersionAgeReply "
         + "VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));

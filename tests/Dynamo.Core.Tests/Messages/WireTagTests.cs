@@ -13,7 +13,7 @@ public class WireTagTests
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
-        typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported),
+        typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
     ];
 
     [Fact]
@@ -63,7 +63,7 @@ public class WireTagTests
             + " PageGet=185 PageMatch=186"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
-            + " NodeStopping=210 NodeStoppingReply=211",
+            + " NodeStopping=210 NodeStoppingReply=211 RangeCheck=220 RangeCheckReply=221",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
@@ -83,6 +83,10 @@ public class WireTagTests
         Assert.Equal(
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
+        Assert.Equal(
+            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8", Numbers<OperationKind>());
+        Assert.Equal("Same=0 Different=1 Truncated=2 Abstained=3", Numbers<RangeCheckResult>());
+        Assert.Equal("Open=0 Committed=1 Canceled=2", Numbers<TransactionState>());
         Assert.Equal("Put=0 Delete=1 Check=2", Numbers<ActionKind>());
         Assert.Equal("Conflict=0 KeyExists=1 KeyAbsent=2", Numbers<CancelReason>());
         Assert.Equal("Get=0 Set=1 CreateType=2 EnsureType=3", Numbers<AdminAction>());
@@ -115,6 +119,7 @@ public class WireTagTests
             new HeldMessage(default, new Ping(0)),
             new RollbackDetected(1, default, default),
             new ConsistentRowsImported(),
+            new RecoverRow(key, null, 0),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

@@ -11,7 +11,9 @@ internal static class AnyConsensus
         r => new ConsistentCall(
             Any.Id(r), new WriteTicket(r.Next(), r.Next(), r.Next()), Any.Key(r), Operation(r),
             TimeSpan.FromTicks(r.Below(1 << 30))),
-        r => new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r)),
+        r => r.Chance(0.5) ? AnyTransaction.Reply(r)
+            : new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r)),
+        .. AnyTransaction.Messages,
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
@@ -51,7 +53,7 @@ internal static class AnyConsensus
 
     private static RowEntry Row(Prng r) => new(Any.Key(r), Ballot(r), r.Chance(0.5), Any.Record(r));
 
-    private static ConsistentOperation Operation(Prng r) => new(
+    private static ConsistentOperation Operation(Prng r) => r.Chance(0.5) ? AnyTransaction.Operation(r) : new(
         (OperationKind)r.Below(3), (WriteCondition)r.Below(4), Ballot(r).Value, r.Chance(0.5) ? Any.Value(r) : null,
         Any.MaybeSpan(r));
 

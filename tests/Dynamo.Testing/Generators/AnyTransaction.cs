@@ -4,9 +4,16 @@ using Dynamo.Core;
 
 namespace Dynamo.Testing;
 
-/// <summary>Random requests and outcomes of transactions and range reads.</summary>
+/// <summary>Random messages, requests and outcomes of transactions and range reads.</summary>
 internal static class AnyTransaction
 {
+    public static readonly ImmutableArray<Func<Prng, Message>> Messages =
+    [
+        r => new RangeCheck(Any.Id(r), SortedKey(r), r.Below(1000), Range(r), r.Below(1000), new UInt128(r.Next(), r.Next())),
+        r => new RangeCheckReply(Any.Id(r), (RangeCheckResult)r.Below(4),
+            Any.Many(r, 3, static x => new RowEntry(SortedKey(x), new Ballot(x.Below(1 << 30)), false, Record.Empty))),
+    ];
+
     public static readonly ImmutableArray<Func<Prng, ClientRequest>> Requests =
     [
         r => new RangeReadRequest(SortedKey(r), Range(r), r.Below(2000)) { Timeout = Any.MaybeSpan(r) },
@@ -29,6 +36,28 @@ internal static class AnyTransaction
             x.Chance(0.5) ? new Found(Any.Siblings(x), Context(x)) : new NotFound(Context(x), null))),
     ];
 
+    public static ConsistentOperation Operation(Prng r) => r.Below(5) switch
+    {
+        0 => ConsistentOperation.ReadVersion,
+        1 => new ConsistentOperation(OperationKind.Lock, (WriteCondition)r.Below(4), r.Below(1000)) { Intent = Intent(r) },
+        2 => ConsistentOperation.Resolve(Intent(r), r.Chance(0.5)),
+        3 => new ConsistentOperation(OperationKind.Swap, WriteCondition.Unchanged, r.Below(1000), Any.Value(r)),
+        _ => new ConsistentOperation(OperationKind.Range) { Range = Range(r), Limit = r.Below(1000) },
+    };
+
+    public static ConsistentReply Reply(Prng r)
+    {
+        if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), CallStatus.Locked, r.Next(), LockedRecord(r));
+        var partition = SortedKey(r);
+        var rows = Any.Many(r, 3, x => new RangeRow(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));
+        return new ConsistentReply(Any.Id(r), r.Next(), CallStatus.Rows, r.Next(), Record.Empty)
+        {
+            Rows = new RangeRows(rows, MaybeBound(r)),
+        };
+    }
+
+    public static Record LockedRecord(Prng r) => ConsistentRow.RecordOf(Version(r)).WithIntent(Intent(r));
+
     public static Key SortedKey(Prng r) =>
         Key.OfSorted("type", "bucket", [(byte)r.Below(256), .. Any.Bytes(r, r.Below(5))], Any.Bytes(r, r.Below(5)));
 
@@ -39,6 +68,13 @@ internal static class AnyTransaction
         if (r.Chance(0.5)) return null;
         return Any.Bytes(r, r.Below(4));
     }
+
+    private static Intent Intent(Prng r) => r.Chance(0.2) ? new Intent(r.Below(1 << 30), r.Next()) : new Intent(
+        r.Below(1 << 30), r.Next(), new TransactionToken($"t{r.Below(100)}").RecordKey("type"), r.Below(1 << 30),
+        r.Chance(0.3) ? null : Version(r));
+
+    private static Sibling Version(Prng r) =>
+        new(ConsistentRow.DotOf(1 + r.Below(1 << 30)), r.Below(1 << 30), r.Chance(0.3) ? null : Any.Value(r));
 
     private static byte[] Context(Prng r) => Any.Bytes(r, r.Below(40));
 

@@ -18,12 +18,14 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public StoreChange Put(Key key, ConsistentRow row, bool mayChangeVersion = true)
     {
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
+        node.Stalled.Track(group, key, row.Record);
         return new StoreChange.PutRecord(Partition, key, row.ToStored());
     }
 
     public StoreChange Remove(Key key)
     {
         node.Ages.OnRemoved(key);
+        node.Stalled.Track(group, key, Record.Empty);
         return new StoreChange.RemoveRecord(Partition, key);
     }
 
@@ -126,23 +128,39 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         var entries = ImmutableArray.CreateBuilder<RowEntry>(page.Rows.Count);
         foreach (var (key, row) in page.Rows)
         {
-            var hasValue = !row.Accepted.IsNone && !row.Record.IsDeleted;
-            entries.Add(new RowEntry(key, row.Accepted, hasValue, withRecords ? row.Record : Record.Empty));
+            entries.Add(new RowEntry(key, row.Accepted, row.HasContent, withRecords ? row.Record : Record.Empty));
         }
 
         return new RowsReply(id, group.State.Report, entries.MoveToImmutable(), page.IsLast);
     }
 
-    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after)
+    /// <summary>Returns the keys that precede one in its bucket, in descending order, or null if the store fails.</summary>
+    /// <remarks>It may skip corrupt rows. Only an empty result marks the end.</remarks>
+    public List<Key>? ScanKeysBefore(Key before, int limit)
+    {
+        try
+        {
+            return [.. node.Store.ScanKeysDescending(Partition, before, limit).Select(static row => row.Key)];
+        }
+        catch (StoreFailedException fault)
+        {
+            node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            return null;
+        }
+    }
+
+    /// <summary>Returns the next keys, each with its record unless that is large or corrupt; null if the store fails.</summary>
+    /// <remarks>A page with fewer rows than the limit is the last.</remarks>
+    public List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after, int limit = PageSize)
     {
         var (prefix, rows) = (TypedBucket.OfType(group.Id.Type), new List<(Key Key, StoredRecord? Stored)>());
         after ??= Key.Bound(prefix, [0]);
         try
         {
             // The buckets of a type are adjacent in key order.
-            while (rows.Count < PageSize)
+            while (rows.Count < limit)
             {
-                var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count);
+                var page = node.Store.ScanAll(Partition, after, limit - rows.Count);
                 rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
                 if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
             }

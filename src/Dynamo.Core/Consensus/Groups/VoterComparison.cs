@@ -114,7 +114,12 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     private bool TryReadPage()
     {
         if (Group.Rows.Scan(_cursor) is not { } page || !Group.IsServing) return false;
-        foreach (var (key, row) in page.Rows) Group.Reaper.TrackIfNew(key, row);
+        foreach (var (key, row) in page.Rows)
+        {
+            Group.Reaper.TrackIfNew(key, row);
+            Node.Stalled.TrackIfNew(Group, key, row.Record);
+        }
+
         _page = page;
         _peerIndex = 0;
         _peerCursor = _cursor;

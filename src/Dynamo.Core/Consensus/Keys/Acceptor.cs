@@ -59,7 +59,8 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         else
         {
             Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
-            Store(key, ConsistentRow.Accept(ballot, record), from, reply, !record.HasSameVersions(row.Record));
+            var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
+            Store(key, ConsistentRow.Accept(ballot, record), from, reply, !isVacancy && !record.HasSameVersions(row.Record));
         }
     }
 

@@ -27,6 +27,22 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     /// <summary>Whether a row is stored.</summary>
     public bool Exists => !Promised.IsNone;
 
+    /// <summary>Whether the row has a value or an intent. Any other row counts as a tombstone.</summary>
+    public bool HasContent => !Accepted.IsNone && (!Record.IsDeleted || Record.Intent is not null);
+
+    /// <summary>The time at which the value expires, or never. A value does not expire while it is locked.</summary>
+    public Instant ExpiresAt => Record.Intent is null ? new Instant(Record.NextExpiry) : Instant.Never;
+
+    /// <summary>Returns whether a read may return the row without a round, if the voters agree on it.</summary>
+    public bool IsReadableAt(Instant now, ClusterView view) => Accepted.IsNone || (ExpiresAt > now && !view.Clock.IsWrong);
+
+    /// <summary>Returns the tombstone that gives a version to a key that has no row.</summary>
+    /// <remarks>It deletes nothing, which its timestamp of 0 shows, so watchers are not told of it.</remarks>
+    public static Record Vacancy(Ballot ballot) => RecordOf(new Sibling(DotOf(ballot.Value), 0, null));
+
+    /// <summary>Returns the version of a record's value or tombstone, or 0 if it is empty.</summary>
+    public static long VersionOf(Record record) => record.Siblings is [var only] ? (long)only.Dot.Counter : 0;
+
     /// <summary>Returns whether a record belongs to a consistent bucket.</summary>
     public static bool Is(Record record) => record.Siblings is [var only] && IsVersion(only.Dot);
 
@@ -57,7 +73,7 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     /// <param name="previous">The record to replace.</param>
     /// <param name="sibling">The new value or tombstone.</param>
     /// <param name="voters">The current voters.</param>
-    /// <param name="writer">The voter that proposes a client's write, or null for an expiry.</param>
+    /// <param name="writer">The voter that proposes a client's write, or null for any other change.</param>
     public static Record Successor(Record previous, Sibling sibling, ImmutableArray<Voter> voters, Voter? writer)
     {
         var lastWrites = new List<DotRange>(voters.Length);

@@ -144,7 +144,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     // has not expired by such a clock is safe: at worst the value expires late. Returns false if the round has ended.
     private bool RejectWhatNeedsClock()
     {
-        var looksExpired = _latest.Record.NextExpiry <= Node.Now.Microseconds;
+        var looksExpired = _latest.Record.Intent is null && _latest.Record.NextExpiry <= Node.Now.Microseconds;
         Fail(Node.ClockRejection, pending => looksExpired || pending.Operation.Ttl is not null);
         if (_queue.Count == 0) Finish();
         return _queue.Count > 0;

@@ -23,6 +23,9 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
         if (call is not null) node.Send(caller, call.Reply(status, node.Session, record));
     }
 
+    public void Respond(ConsensusNode node, RangeRows rows) =>
+        node.Send(caller, call!.Reply(CallStatus.Rows, node.Session) with { Rows = rows });
+
     /// <summary>Responds with a rejection, or with an unknown outcome if the write may still be chosen.</summary>
     public void Fail(ConsensusNode node, CallStatus rejection) =>
         Respond(node, Attempts is null ? rejection : CallStatus.Unknown);

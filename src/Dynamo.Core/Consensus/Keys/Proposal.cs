@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Core;
 
-/// <summary>The change function of a round: it applies at most one queued write to the latest record.</summary>
+/// <summary>The change function of a round: it resolves the intent, and then makes at most one queued change.</summary>
 /// <remarks>
-/// Reads and failed conditions take effect just after that write, and are reported only once the record is chosen.
+/// Reads and failed conditions take effect just after that change, and are reported only once the record is chosen.
 /// Reported any earlier, they could expose a value that is later discarded.
 /// </remarks>
 internal static class Proposal
@@ -12,39 +14,92 @@ internal static class Proposal
         Record latest, List<PendingOperation> queue, Ballot ballot, GroupConfiguration configuration, Voter self,
         Instant now)
     {
-        var timestamp = Math.Max(now.Microseconds, latest.LatestTimestamp + 1);
+        var voters = configuration.Voters;
+        var record = latest.Intent is { } intent ? Resolve(latest, intent, queue, voters) : latest;
+        var timestamp = Math.Max(now.Microseconds, record.LatestTimestamp + 1);
         var tombstone = new Sibling(ConsistentRow.DotOf(ballot.Value), timestamp, null);
-        var current = ConsistentRow.LiveValueOf(latest, now);
+
+        // A locked value does not expire, because the transaction's condition must still hold when it commits.
+        var expiredBy = latest.Intent is null ? now : default;
+        var current = ConsistentRow.LiveValueOf(record, expiredBy);
 
         // Expiry is a write like any other, or a node with a slower clock would see the value again.
-        var record = current is null && !latest.IsDeleted
-            ? ConsistentRow.Successor(latest, tombstone, configuration.Voters, writer: null)
-            : latest;
+        if (record.IsEmpty && queue.Exists(static p => p.Operation.IsTransactional))
+            record = ConsistentRow.Vacancy(ballot);
+        else if (current is null && !record.IsDeleted)
+            record = ConsistentRow.Successor(record, tombstone, voters, writer: null);
 
-        // A write that another proposer has adopted is not applied again. No other may follow it in this round,
-        // because that would overwrite the evidence.
-        var (writer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
-        if (writer is null && queue.Find(p => p.Operation.IsWrite && p.Operation.IsSatisfiedBy(current)) is { } next)
+        // A write that another proposer has adopted is not applied again, even if the key has been locked since. No
+        // other may follow it in this round, because that would overwrite the evidence.
+        var (changer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
+        if (changer is null && record.Intent is null
+            && queue.Find(p => p.Operation.IsChange && p.Operation.IsSatisfiedBy(current)) is { } next)
         {
+            var operation = next.Operation;
+            var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
+            changer = next;
+            written = tombstone with { Value = operation.Value, ExpiresAt = expiresAt };
+
             // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
-            var expiresAt = next.Operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
-            writer = next;
-            written = tombstone with { Value = next.Operation.Value, ExpiresAt = expiresAt };
-            (writer.Attempts ??= []).Add(written);
-            record = ConsistentRow.Successor(latest, written, configuration.Voters, self);
-            current = ConsistentRow.LiveValueOf(record, now);
+            if (operation.IsWrite) (changer.Attempts ??= []).Add(written);
+            record = operation.Kind == OperationKind.Lock
+                ? record.WithIntent(Place(operation.Intent!, ballot, written))
+                : ConsistentRow.Successor(record, written, voters, operation.IsWrite ? self : null);
+            current = ConsistentRow.LiveValueOf(record, expiredBy);
         }
 
         foreach (var pending in queue)
         {
-            pending.Result =
-                pending == writer ? (CallStatus.Done, ConsistentRow.RecordOf(written! with { Value = null }))
-                : !pending.Operation.IsWrite ? (CallStatus.Done, record)
-                : pending.Operation.IsSatisfiedBy(current) ? null
-                : (current is null ? CallStatus.FailedOnAbsentKey : CallStatus.FailedOnExistingKey, Record.Empty);
+            pending.Result = (pending == changer, pending.Operation.Kind) switch
+            {
+                (true, OperationKind.Write) => (CallStatus.Done, ConsistentRow.RecordOf(written! with { Value = null })),
+                (true, OperationKind.Swap) => (CallStatus.Done, record),
+                _ => ResultOf(pending.Operation, record, current),
+            };
         }
 
         return record;
+    }
+
+    // Only the id tells the intent that a commit has listed from one that a delayed request has placed again.
+    private static Record Resolve(
+        Record latest, Intent intent, List<PendingOperation> queue, ImmutableArray<Voter> voters)
+    {
+        foreach (var pending in queue)
+        {
+            if (pending.Operation is not { Kind: OperationKind.Apply or OperationKind.Discard, Intent: { } target }
+                || target.Attempt != intent.Attempt) continue;
+            if (pending.Operation.Kind == OperationKind.Apply && target.Id == intent.Id && intent.Next is { } next)
+                return ConsistentRow.Successor(latest, next, voters, writer: null);
+            if (target.Id == intent.Id || target.Id == Intent.AnyId) return latest.WithIntent(null);
+        }
+
+        return latest;
+    }
+
+    // The key keeps its version, so a transaction that aborts fails nobody else's condition.
+    private static Intent Place(Intent template, Ballot ballot, Sibling written) => template with
+    {
+        Id = ballot.Value,
+        Next = template.Next is not { } next ? null
+            : written with { Dot = ConsistentRow.DotOf(Intent.VersionOf(ballot.Value)), Value = next.Value },
+    };
+
+    // Returns null for an operation that must wait for the next round.
+    private static (CallStatus, Record)? ResultOf(ConsistentOperation operation, Record record, Sibling? current)
+    {
+        if (operation.Kind is OperationKind.Apply or OperationKind.Discard) return (CallStatus.Done, Record.Empty);
+        if (!operation.IsChange) return (CallStatus.Done, record);
+        if (record.Intent is { } intent)
+        {
+            if (operation.Intent is { IsReadLock: true }) return (CallStatus.Done, record);
+            var header = ConsistentRow.RecordOf(record.Siblings[0] with { Value = null }).WithIntent(intent.Header());
+            return (operation.Intent?.Attempt == intent.Attempt ? CallStatus.Done : CallStatus.Locked, header);
+        }
+
+        return operation.IsSatisfiedBy(current) ? null : (
+            current is null ? CallStatus.FailedOnAbsentKey : CallStatus.FailedOnExistingKey,
+            operation.Kind == OperationKind.Swap ? record : Record.Empty);
     }
 
     private static (PendingOperation? Writer, Sibling? Written) FindAdopted(List<PendingOperation> queue, long version)

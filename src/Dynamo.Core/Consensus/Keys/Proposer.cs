@@ -30,7 +30,9 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     /// <summary>Starts a client's operation. A read first tries to complete without a Paxos round.</summary>
     public void Start(Key key, PendingOperation pending)
     {
-        if (pending.Operation.IsWrite || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
+        var kind = pending.Operation.Kind;
+        if (kind == OperationKind.Range) new RangeRead(node, group, key, pending).Start();
+        else if (kind >= OperationKind.Write || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
         else new QuorumRead(node, group, key, pending).Start();
     }
 

@@ -51,8 +51,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         if (!QueryNextVoter()) FallBack();
     }
 
-    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && (row.Accepted.IsNone
-        || (row.Record.NextExpiry > Node.Now.Microseconds && !Node.View.Clock.IsWrong));
+    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && row.IsReadableAt(Node.Now, Node.View);
 
     // Only as many voters are queried as a majority needs. Another is added for each that disagrees or is slow.
     private void Count(NodeId voter, bool agrees)

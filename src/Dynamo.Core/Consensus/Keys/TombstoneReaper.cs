@@ -34,10 +34,10 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     /// <summary>Notes that a row was written or removed.</summary>
     public void Track(Key key, ConsistentRow row)
     {
-        var isTombstone = row.Accepted.IsNone || row.Record.IsDeleted;
+        var isTombstone = !row.HasContent;
         var dueAt = !row.Exists ? Instant.Never
             : isTombstone ? (Reaps ? Node.Now + Node.Settings.ReapAfter : Instant.Never)
-            : new Instant(row.Record.NextExpiry) + Node.Settings.MaxClockSkew;
+            : row.ExpiresAt + Node.Settings.MaxClockSkew;
 
         // Values that expire in the future get only half of the table, so that they cannot crowd out the rest.
         var limit = isTombstone || dueAt <= Node.Now ? 2 * MaxTracked : MaxTracked;
@@ -149,7 +149,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
             if (!group.IsServing) return [];
 
             _dueAt[key] = (now + Interval, isTombstone);
-            if (read is { } row && (row.Accepted.IsNone || row.Record.IsDeleted))
+            if (read is { HasContent: false } row)
             {
                 if (!row.Exists) _dueAt.Remove(key);
                 else if (mayReap) batch.Add(new Tombstone(key, row.Accepted));

@@ -173,6 +173,8 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
     /// <summary>The source of tickets for consistent writes.</summary>
     public required TicketIssuer Tickets { get; init; }
 
+    public required TransactionSessions Transactions { get; init; }
+
     public VoterAvailability Voters { get; } = new(settings);
 
     /// <summary>The latest cluster view. No request starts while it is null.</summary>

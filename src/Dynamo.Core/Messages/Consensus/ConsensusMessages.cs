@@ -34,7 +34,11 @@ internal sealed record ConsistentCall(
 /// <param name="Session">The voter's current session.</param>
 /// <param name="Record">The record that was read, or the version that was written without its value.</param>
 internal sealed record ConsistentReply(RequestId Id, ulong Sequence, CallStatus Status, ulong Session, Record Record)
-    : Message;
+    : Message
+{
+    /// <summary>The result of a range read if the status is <see cref="CallStatus.Rows"/>, otherwise null.</summary>
+    public RangeRows? Rows { get; init; }
+}
 
 /// <summary>The result of a <see cref="ConsistentCall"/>.</summary>
 internal enum CallStatus
@@ -66,6 +70,12 @@ internal enum CallStatus
     /// <summary>The operation depends on the time, and the voter's clock is not trusted. The write never takes effect.</summary>
     /// <remarks>Below protocol level 7, <see cref="NotVoter"/> is sent instead.</remarks>
     UntrustedClock,
+
+    /// <summary>The key has another transaction's intent, whose header is in the record. Nothing was changed.</summary>
+    Locked,
+
+    /// <summary>The range read succeeded.</summary>
+    Rows,
 }
 
 /// <summary>Phase 1 for a key. A record is returned only if its ballot exceeds <paramref name="Known"/>.</summary>

@@ -14,7 +14,29 @@ internal sealed record ConsistentOperation(
 
     public static readonly ConsistentOperation ReadIfAgreed = new(OperationKind.ReadIfAgreed);
 
+    public static readonly ConsistentOperation ReadVersion = new(OperationKind.ReadVersion);
+
+    /// <summary>The intent to place, apply or discard.</summary>
+    public Intent? Intent { get; init; }
+
+    /// <summary>The range to read.</summary>
+    public SortRange? Range { get; init; }
+
+    /// <summary>The most rows of the range to read.</summary>
+    public int Limit { get; init; }
+
+    /// <summary>Whether this is a client's write, the only operation that must not be executed twice.</summary>
     public bool IsWrite => Kind == OperationKind.Write;
+
+    /// <summary>Whether the operation changes an unlocked key whose value satisfies its condition.</summary>
+    public bool IsChange => Kind is OperationKind.Write or OperationKind.Lock or OperationKind.Swap;
+
+    /// <summary>Whether the operation serves a transaction or a range read, and so needs protocol level 7.</summary>
+    public bool IsTransactional => Kind > OperationKind.Write;
+
+    /// <summary>Returns the operation that applies or discards an intent.</summary>
+    public static ConsistentOperation Resolve(Intent intent, bool isCommitted) =>
+        new(isCommitted ? OperationKind.Apply : OperationKind.Discard) { Intent = new Intent(intent.Id, intent.Attempt) };
 
     /// <summary>Returns whether the condition holds for the current value, which is null if there is none.</summary>
     public bool IsSatisfiedBy(Sibling? current) => Condition switch
@@ -36,6 +58,24 @@ internal enum OperationKind
     ReadIfAgreed,
 
     Write,
+
+    /// <summary>A read in a Paxos round, which gives a key that has no row a tombstone with a version.</summary>
+    ReadVersion,
+
+    /// <summary>Places an intent if the condition holds, or reports the one that its attempt has placed before.</summary>
+    Lock,
+
+    /// <summary>Replaces an intent with the version that it holds, if it is still there.</summary>
+    Apply,
+
+    /// <summary>Removes an intent, if it is still there.</summary>
+    Discard,
+
+    /// <summary>A compare-and-set of a transaction record, which returns the record whether it succeeds or not.</summary>
+    Swap,
+
+    /// <summary>A read of the rows in a range of the key's partition key.</summary>
+    Range,
 }
 
 /// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>

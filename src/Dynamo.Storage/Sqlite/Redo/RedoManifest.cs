@@ -59,8 +59,7 @@ internal sealed record RedoManifest(IReadOnlyList<SegmentExtent> Segments, Recor
     public void Save(WriterConnection connection)
     {
         CheckInvariants();
-        var version = Segments.Count > 0 ? Schema.VersionWithRedoLog : Schema.Version;
-        if (connection.Number("PRAGMA user_version") != version) connection.Execute($"PRAGMA user_version = {version}");
+        Schema.SetHasRedoLog(connection, Segments.Count > 0);
         // A mark covers only records of its own and earlier segments, so it is not needed once they are gone.
         SupersededRecords.RemoveBefore(connection, Segments is [var oldest, ..] ? oldest.Number : int.MaxValue);
         if (Segments.Count == 0) connection.Execute($"DELETE FROM redo WHERE id = {RowId}");

@@ -1,0 +1,170 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>A voter's read of a range, which extends <see cref="QuorumRead"/> to a page of rows.</summary>
+/// <remarks>
+/// A key with a chosen value has a row on at least one active voter of any majority, so the union of a majority's keys
+/// misses none. A row is returned if <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
+/// </remarks>
+internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key partition, PendingOperation pending)
+    : ConsensusTask(node)
+{
+    /// <summary>The most rows that a voter reads for one call.</summary>
+    public const int MaxRows = GroupRows.PageSize;
+
+    // The rows that another voter lists beyond the number that the reader has.
+    private const int MaxExtraRows = 16;
+
+    private readonly GroupConfiguration _configuration = group.Configuration;
+    private readonly int _ownIndex = group.VoterIndex;
+    private readonly List<RangeCheckReply> _replies = [];
+    private RowPage _page = null!;
+    private RangeCheck _check = null!;
+    private VoteCount _votes;
+    private int _nextVoter = 1;
+    private bool _wantsEveryVoter, _wasQueued;
+
+    /// <summary>Responds to another voter's check.</summary>
+    /// <remarks>A syncing voter abstains, because it may lack keys.</remarks>
+    public static void OnCheck(ConsensusNode node, ConsensusGroup? group, NodeId from, RangeCheck check)
+    {
+        var page = group?.Serves(check.Epoch) != true ? null
+            : group.ScanRange(check.Partition, check.Range, check.Count + MaxExtraRows, withValues: false);
+        var reply = page is null ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
+            : page.Digest() == check.Digest ? new RangeCheckReply(check.Id, RangeCheckResult.Same, [])
+            : new RangeCheckReply(
+                check.Id, page.IsLast ? RangeCheckResult.Different : RangeCheckResult.Truncated,
+                [.. page.Rows.Select(static row => new RowEntry(row.Key, row.Row.Accepted, false, Record.Empty))]);
+
+        // A scan sees queued accepts, which are no votes yet.
+        if (node.HasPendingWrites) node.SendWhenDurable(from, reply);
+        else node.Send(from, reply);
+    }
+
+    public void Start()
+    {
+        var (range, limit) = (pending.Operation.Range!, Math.Clamp(pending.Operation.Limit, 1, MaxRows));
+        if (!group.IsServing || group.ScanRange(partition, range, limit, withValues: true) is not { } page)
+        {
+            pending.Respond(Node, CallStatus.NotVoter);
+            return;
+        }
+
+        Node.Effects.Observe(Observation.ReplicaRead.Instance);
+        _page = page;
+        _wasQueued = Node.HasPendingWrites;
+        _wantsEveryVoter = page.Rows.Exists(row => NeedsEveryVoter(row.Row));
+        _check = new RangeCheck(
+            NewRequest(), partition, _configuration.Epoch, page.IsLast ? range : range.Through(page.LastKey!.SortKey),
+            page.Rows.Count, (page with { IsLast = true }).Digest());
+        _votes = new VoteCount(_configuration);
+        _votes.Expect(_ownIndex);
+        _votes.Add(Node.Self, isGranted: true);
+        while (_wantsEveryVoter && _nextVoter < _configuration.Voters.Length) QueryNextVoter();
+        Continue();
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not RangeCheckReply reply || !_votes.Add(from, reply.Result != RangeCheckResult.Abstained)) return;
+        if (reply.Result != RangeCheckResult.Abstained) _replies.Add(reply);
+        Continue();
+    }
+
+    public override void OnTimer()
+    {
+        _wantsEveryVoter = false;
+        if (_votes.HasMajority) Complete();
+        else if (Node.Now >= pending.Deadline) Fail();
+        else if (!QueryNextVoter()) WakeAt(pending.Deadline);
+    }
+
+    private bool NeedsEveryVoter(ConsistentRow row) => !row.Accepted.IsNone && row.Accepted.Epoch != _configuration.Epoch;
+
+    private void Continue()
+    {
+        if (_votes.HasMajority && !(_wantsEveryVoter && _votes.IsWaiting))
+        {
+            Complete();
+            return;
+        }
+
+        while (!_votes.MayReachMajority)
+        {
+            if (QueryNextVoter()) continue;
+            Fail();
+            return;
+        }
+    }
+
+    private bool QueryNextVoter()
+    {
+        var voters = _configuration.Voters;
+        while (_nextVoter < voters.Length)
+        {
+            var index = (_ownIndex + _nextVoter++) % voters.Length;
+            if (!Node.IsReachable(voters[index].Node)) continue;
+            _votes.Expect(index);
+            Node.Send(voters[index].Node, _check);
+            WakeAfter(Node.HedgeDelay(_configuration));
+            return true;
+        }
+
+        return false;
+    }
+
+    private void Fail()
+    {
+        Stop();
+        pending.Respond(Node, CallStatus.NoQuorum);
+    }
+
+    // This voter has counted itself, which requires the rows that it scanned to be durable.
+    private void Complete()
+    {
+        Stop();
+        var rows = Merge();
+        if (_wasQueued) Node.WhenDurable(() => pending.Respond(Node, rows));
+        else pending.Respond(Node, rows);
+    }
+
+    private RangeRows Merge()
+    {
+        // Beyond the end of a truncated list, the keys of that voter are unknown.
+        var direction = _check.Range.IsDescending ? -1 : 1;
+        var last = _page.IsLast ? null : _page.LastKey;
+        foreach (var reply in _replies)
+        {
+            if (reply is { Result: RangeCheckResult.Truncated, Rows: [.., var cut] }
+                && (last is null || direction * cut.Key.CompareTo(last) < 0)) last = cut.Key;
+        }
+
+        var lists = _replies.Where(static reply => reply.Result != RangeCheckResult.Same)
+            .Select(static reply => reply.Rows.ToDictionary(static row => row.Key, static row => row.Accepted)).ToList();
+        var candidates = lists.Count == 0 ? _page.Rows : WithMissingKeys(lists, direction);
+        var rows = ImmutableArray.CreateBuilder<RangeRow>(candidates.Count);
+        foreach (var (key, row) in candidates)
+        {
+            if (last is not null && direction * key.CompareTo(last) > 0) break;
+            var agreeing = 1 + _replies.Count;
+            foreach (var list in lists)
+                if (list.GetValueOrDefault(key) != row.Accepted) agreeing--;
+            var needed = NeedsEveryVoter(row) ? _configuration.Voters.Length : _configuration.Majority;
+            if (agreeing < needed || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
+            else if (row.HasContent) rows.Add(new RangeRow(key, row.Record));
+        }
+
+        return last is null
+            ? new RangeRows(rows.DrainToImmutable(), null)
+            : new RangeRows(rows.DrainToImmutable(), last.SortKey.ToArray());
+    }
+
+    private List<(Key Key, ConsistentRow Row)> WithMissingKeys(List<Dictionary<Key, Ballot>> lists, int direction)
+    {
+        var all = _page.Rows.Concat(lists.SelectMany(static list => list.Keys, static (_, key) => (Key: key, Row: ConsistentRow.None)))
+            .DistinctBy(static row => row.Key).ToList();
+        all.Sort((x, y) => direction * x.Key.CompareTo(y.Key));
+        return all;
+    }
+}

@@ -1,0 +1,44 @@
+namespace Dynamo.Core;
+
+/// <summary>Finishes the work of a transaction's coordinator for one row. It has no client.</summary>
+/// <remarks>Several nodes may do this at once. After a failure, the row's voter requests it again.</remarks>
+internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin origin, RecoverRow row)
+    : InFlightCalls(node, origin, "recovery", timeout: null)
+{
+    public override bool IsReadOnly => false;
+
+    /// <summary>The key of the row.</summary>
+    public Key Row => row.Key;
+
+    // Each branch runs a round on the row's key, which also updates a voter that has merely missed the last one.
+    protected override void Begin()
+    {
+        if (row.Intent is not { } intent) Call(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
+        else if (intent.RecordKey is null) Resolve(intent, IntentState.Obsolete);
+        else Call(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));
+    }
+
+    // Age alone never discards an intent: the abort and the commit compete for the same version of the record.
+    private void OnRecord(Intent intent, CallResult record)
+    {
+        if (record.Failure is not null) return;
+        var state = intent.StateIn(row.Key, record.Record);
+        if (state != IntentState.Pending) Resolve(intent, state);
+        else Call(intent.RecordKey!, TransactionRecord.Of(record.Record)!.Abort(), after => OnRecord(intent, after));
+    }
+
+    private void Resolve(Intent intent, IntentState state) =>
+        Call(row.Key, ConsistentOperation.Resolve(intent, state == IntentState.Committed), result =>
+        {
+            if (result.Failure is null) Effects.Observe(new Observation.LockRecovered(row.Key));
+        });
+
+    private void FinishIfIdle(CallResult read)
+    {
+        if (TransactionRecord.Of(read.Record) is not { } record || record.Version != row.Version) return;
+        this.ApplyAll(record, outlivesDeadline: false, failure =>
+        {
+            if (failure is null) Call(row.Key, record.Finish(), static _ => { });
+        });
+    }
+}

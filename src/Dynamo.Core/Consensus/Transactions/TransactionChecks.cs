@@ -1,0 +1,43 @@
+namespace Dynamo.Core;
+
+/// <summary>The checks that reject transactions and requests for sorted keys before anything is read or locked.</summary>
+internal static class TransactionChecks
+{
+    /// <summary>Returns the rejection of a request that no cluster could serve, otherwise null.</summary>
+    public static Outcome? RejectMalformed(ClientRequest request, NodeSettings settings) => request switch
+    {
+        GetRequest get => RejectKey(get.Key),
+        ConsistentWriteRequest write => RejectKey(write.Key),
+        CommitRequest commit => commit.Validate() ?? RejectLargeValue(commit, settings.MaxValueBytes),
+        ReadTogetherRequest read => read.Validate(),
+        RangeReadRequest range => range.Validate(),
+        _ => null,
+    };
+
+    /// <summary>Returns the rejection of a request that its bucket or the cluster does not support, otherwise null.</summary>
+    public static Outcome? RejectUnsupported(ClientRequest request, ClusterView view)
+    {
+        var bucket = BucketTypes.BucketOf(request);
+        var feature = request is CommitRequest or ReadTogetherRequest ? "Transactions"
+            : SortedBucket.Is(bucket) ? "Sorted buckets"
+            : null;
+        if (feature is null) return null;
+        if (SortedBucket.IsReserved(bucket)) return new BadRequest("The name of the sorted bucket is empty.");
+        if (!view.PropertiesOf(bucket).Consistent)
+            return new BadRequest($"{feature} need a bucket type that was created with consistent=true, "
+                + $"and {TypedBucket.TypeOf(bucket)} is not one.");
+
+        // The stored level rules out a downgrade to a release that would misread these rows.
+        return view.FormatLevel >= TransactionLimits.Level ? null : new NotReady(
+            view.Rings?.RequireLevel(
+                TransactionLimits.Level, $"{feature} cannot be used until every member runs a version that supports them")
+                ?.Message ?? $"{feature} need protocol level {TransactionLimits.Level}.");
+    }
+
+    private static BadRequest? RejectKey(Key key) => key.ValidateSorted() is { } error ? new BadRequest(error.Message) : null;
+
+    private static TooLarge? RejectLargeValue(CommitRequest commit, int maxBytes) =>
+        commit.Actions.FirstOrDefault(action => action.Value?.Body.Length > maxBytes) is { } large
+            ? new TooLarge($"The value for {large.Key} has {large.Value!.Body.Length} bytes; at most {maxBytes} are allowed.")
+            : null;
+}

@@ -1,0 +1,61 @@
+namespace Dynamo.Core;
+
+/// <summary>A coordinator's memory of recent transaction records, and its own sessions for commits without a token.</summary>
+/// <remarks>Both only save rounds: a commit that starts from an outdated record fails its compare-and-set.</remarks>
+/// <param name="settings">The node's settings.</param>
+/// <param name="entropy">A random number that differs on each start.</param>
+internal sealed class TransactionSessions(NodeSettings settings, ulong entropy)
+{
+    private const int MaxNameAttempts = 64;
+
+    private readonly Dictionary<string, Stack<TransactionToken>> _idle = new(StringComparer.Ordinal);
+    private Dictionary<Key, TransactionRecord> _recent = [], _older = [];
+    private Instant _rotateAt;
+
+    /// <summary>The source of attempt ids, session names and backoff times.</summary>
+    public Prng Random { get; } = new(~entropy);
+
+    // A record is remembered for two of these at most, which is less than it stays unchanged when it is idle.
+    private TimeSpan Generation => StalledRows.TimeoutOf(settings) / 3;
+
+    /// <summary>Remembers a record whose intents have all been applied.</summary>
+    public void Remember(Key key, TransactionRecord record, Instant now)
+    {
+        Rotate(now);
+        _recent[key] = record with { Unresolved = [] };
+    }
+
+    /// <summary>Removes and returns a remembered record, or returns null.</summary>
+    public TransactionRecord? Take(Key key, Instant now)
+    {
+        Rotate(now);
+        return _recent.Remove(key, out var record) || _older.Remove(key, out record) ? record : null;
+    }
+
+    /// <summary>Returns the next token of an idle session, or of a new one whose record this node proposes.</summary>
+    public TransactionToken Rent(string type, ClusterView view)
+    {
+        if (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var next)) return next;
+        for (var attempt = 1; ; attempt++)
+        {
+            var token = new TransactionToken($"{Random.Next():x16}{Random.Next():x16}", Sequence: 1);
+            var firstOwner = view.Ring.PreferenceList(view.Ring.PartitionOf(token.RecordKey(type)), 1)[0];
+            if (firstOwner == view.Self || attempt == MaxNameAttempts) return token;
+        }
+    }
+
+    /// <summary>Makes a session available again after its commit was decided and resolved.</summary>
+    public void Return(string type, TransactionToken used)
+    {
+        if (!_idle.TryGetValue(type, out var idle)) _idle.Add(type, idle = []);
+        idle.Push(used with { Sequence = used.Sequence + 1 });
+    }
+
+    private void Rotate(Instant now)
+    {
+        if (now < _rotateAt) return;
+        _older = now < _rotateAt + Generation ? _recent : [];
+        _recent = [];
+        _rotateAt = (_older.Count == 0 ? now : _rotateAt) + Generation;
+    }
+}
