@@ -160,6 +160,24 @@ groups:
         annotations:
           summary: "Consensus groups on {{ $labels.instance }} are not recovering, and may have lost their majority."
           runbook: docs/operations/alerts.md#alert-consistent-groups-stuck
+      - alert: DynamoTransactionsStalled
+        expr: dynamo_transactions_stalled > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} holds locks of {{ $value }} transactions that cannot be finished."
+          runbook: docs/operations/alerts.md#alert-transactions-stalled
+      - alert: DynamoTransactionConflicts
+        # More than one conflict a second, and more than half of all transactions.
+        expr: >-
+          sum without (outcome) (rate(dynamo_transactions_total{outcome="conflict"}[5m])) > clamp_min(sum without (outcome) (rate(dynamo_transactions_total[5m])) / 2, 1)
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Most transactions on {{ $labels.instance }} are canceled by conflicts."
+          runbook: docs/operations/alerts.md#alert-transaction-conflicts
       - alert: DynamoLinkBroken
         expr: dynamo_linked_cluster_well == 0
         for: 5m

@@ -3,6 +3,7 @@ using Dynamo.Client;
 namespace ShoppingCart;
 
 /// <summary>A purchase. It is written once and found through a composite index on shopper and time.</summary>
+/// <remarks>A shop with limited <see cref="Stock"/> records its orders there instead, in a sorted bucket.</remarks>
 public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<string, int>[] Items)
 {
     public const string Bucket = "orders", ByShopper = "shopper-placed";
@@ -13,14 +14,14 @@ public sealed record Order(string Shopper, DateTimeOffset Placed, KeyValuePair<s
     /// The order is written before the cart is emptied, so an interruption loses nothing. Two concurrent checkouts of
     /// one cart both succeed if there is stock for both, so a real shop would confirm before shipping.
     /// </remarks>
-    /// <exception cref="SoldOutException">Too few of an item are in stock.</exception>
+    /// <exception cref="CheckoutException">The stock cannot fill the order.</exception>
     public static async Task<Order?> Place(IDynamoClient dynamo, string shopper, Stock? stock = null)
     {
         var cart = new Cart(dynamo, shopper);
         var order = new Order(shopper, DateTimeOffset.UtcNow, [.. await cart.Items()]);
         if (order.Items is []) return null;
-        if (stock is not null) await stock.Take(order.Items);
-        await dynamo.WriteAsync(Bucket, $"{Guid.CreateVersion7()}", order);
+        if (stock is not null) await stock.Sell(order);
+        else await dynamo.WriteAsync(Bucket, $"{Guid.CreateVersion7()}", order);
         foreach (var (item, count) in order.Items)
             for (var i = 0; i < count; i++) await cart.Remove(item);
         return order;

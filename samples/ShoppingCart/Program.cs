@@ -61,12 +61,11 @@ if (stock is not null)
 }
 
 // Checkout turns the cart into an order. Each page of orders has the continuation that requests the next one.
-app.MapGet("/orders", static async (
-    string? continuation, DateTimeOffset? from, DateTimeOffset? to, HttpContext context, IDynamoClient dynamo) =>
+app.MapGet("/orders", async (string? continuation, DateTimeOffset? from, DateTimeOffset? to, HttpContext context) =>
 {
     try
     {
-        return Results.Ok(await Order.Page(dynamo, NameOf(context), continuation, from, to, context.RequestAborted));
+        return Results.Ok(await OrdersOf(context, continuation, from, to));
     }
     catch (ArgumentException invalid) when (invalid.ParamName == "continuation")
     {
@@ -78,11 +77,11 @@ app.MapPost("/orders", async (HttpContext context, IDynamoClient dynamo) =>
     try
     {
         await Order.Place(dynamo, NameOf(context), stock);
-        return Results.Ok(await Order.Page(dynamo, NameOf(context)));
+        return Results.Ok(await OrdersOf(context, null, null, null));
     }
-    catch (SoldOutException soldOut)
+    catch (CheckoutException rejected)
     {
-        return Results.Problem(soldOut.Message, statusCode: StatusCodes.Status409Conflict);
+        return Results.Problem(rejected.Message, statusCode: StatusCodes.Status409Conflict);
     }
 });
 
@@ -90,6 +89,11 @@ app.MapPost("/orders", async (HttpContext context, IDynamoClient dynamo) =>
 if (app.Configuration.GetValue<bool>("reindex"))
     Console.WriteLine(await client.ReindexAsync<Order>(Order.Bucket));
 app.Run();
+
+Task<DynamoPage<DynamoEntry<Order>>> OrdersOf(
+    HttpContext context, string? continuation, DateTimeOffset? from, DateTimeOffset? to) =>
+    stock?.Orders(NameOf(context), continuation, from, to, context.RequestAborted)
+    ?? Order.Page(client, NameOf(context), continuation, from, to, context.RequestAborted);
 
 static Cart CartOf(HttpContext context, IDynamoClient dynamo) => new(dynamo, NameOf(context));
 

@@ -35,7 +35,7 @@ internal sealed class Session(Terminal terminal)
     /// <summary>The bucket type, for commands that take a bucket.</summary>
     public Option<string?> BucketType { get; } = new("--type")
     {
-        Description = "The bucket's type; see 'dynamo bucket-type'.",
+        Description = "The bucket's type, or TYPE:sorted for a sorted bucket; see 'dynamo bucket-type'.",
         HelpName = "TYPE",
     };
 

@@ -312,16 +312,12 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         await foreach (var name in ListNames(null, cancellationToken).ConfigureAwait(false)) yield return Encoding.UTF8.GetString(name.Span);
     }
 
-    /// <summary>Streams the names of a bucket type's buckets that contain keys, each once.</summary>
+    /// <summary>Streams the names of a bucket type's plain buckets that contain keys, each once.</summary>
     /// <param name="type">The bucket type.</param>
     /// <param name="cancellationToken">Cancels the listing.</param>
     /// <exception cref="DynamoException">The listing failed, and the names returned so far are incomplete.</exception>
-    public async IAsyncEnumerable<string> Buckets(string type, [EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        if (TypedBucket.ValidateType(type) is { } error) throw new ArgumentException(error.Message, nameof(type));
-        await foreach (var name in ListNames(type == TypedBucket.Default ? null : TypedBucket.OfType(type), cancellationToken).ConfigureAwait(false))
-            yield return Encoding.UTF8.GetString(name.Span);
-    }
+    public IAsyncEnumerable<string> Buckets(string type, CancellationToken cancellationToken = default) =>
+        BucketsIn(type, isSorted: false, cancellationToken);
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ListNames(string? bucket, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

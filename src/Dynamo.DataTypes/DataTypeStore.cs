@@ -143,7 +143,8 @@ public sealed class DynamoException(Key key, Outcome outcome) : Exception($"{key
         Outcome.IsSuccess || Outcome is TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
 
     /// <summary>Whether the cause was an outage, overload or contention, so that a retry may succeed.</summary>
-    public bool IsTransient => Outcome is TimedOut or Unavailable or Overloaded or NotReady or ConditionFailed;
+    public bool IsTransient =>
+        Outcome is TimedOut or Unavailable or Overloaded or NotReady or ConditionFailed or Canceled;
 
     object IJsonView.ToJsonView() => new { Key, Outcome = Outcome.GetType().Name, Message, MayTakeEffect, IsTransient };
 }

@@ -30,7 +30,7 @@ internal static class ListRequests
     /// <inheritdoc cref="Keys"/>
     public static async Task<bool> Buckets(Frames frames, INodePort node, RpbListBucketsReq request, CancellationToken cancel)
     {
-        if (!RiakNames.TryType(node, request.Type, out var type))
+        if (!RiakNames.TryScope(node, request.Type, out var scope))
         {
             var message = RiakNames.NotYetKnown(node, request.Type)?.Message
                 ?? $"No bucket-type named '{request.Type.ToStringUtf8()}'";
@@ -39,12 +39,12 @@ internal static class ListRequests
 
         var buffered = new RpbListBucketsResp();
         var bytes = 0;
-        var typeScope = type.Name == TypedBucket.Default ? null : TypedBucket.OfType(type.Name);
+        var typeScope = scope.Type == TypedBucket.Default ? null : TypedBucket.OfType(scope.Type);
         await foreach (var page in node.List(new ListRequest(typeScope, ObjectRequests.Timeout(request.Timeout)), cancel).ConfigureAwait(false))
         {
             if (page is not Listing listing) return await frames.Send(Reply.Failure(page)).ConfigureAwait(false);
-            var batch = new RpbListBucketsResp { Buckets = { listing.Names.Select(RiakNames.Write) } };
-            if (request.Stream && listing.Names.Length > 0 && !await frames.Send(Respond(batch)).ConfigureAwait(false))
+            var batch = new RpbListBucketsResp { Buckets = { scope.Select(listing.Names).Select(RiakNames.Write) } };
+            if (request.Stream && batch.Buckets.Count > 0 && !await frames.Send(Respond(batch)).ConfigureAwait(false))
                 return false;
             if (!request.Stream) buffered.Buckets.AddRange(batch.Buckets);
             if (!request.Stream && (bytes += listing.Names.Sum(static name => name.Length)) > MaxBufferedBytes)

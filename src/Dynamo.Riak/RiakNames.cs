@@ -16,15 +16,19 @@ internal static class RiakNames
     {
         bucket = "";
         if (raw.IsEmpty) return DynamoError.Invalid("Bucket cannot be zero-length");
-        var typeName = TypedBucket.Default;
-        if (!IsDefault(type))
-        {
-            if (!TryType(node, type, out var found))
-                return NotYetKnown(node, type) ?? new DynamoError(ErrorCode.NotFound, "no_type");
-            typeName = found.Name;
-        }
+        return TryScope(node, type, out var scope)
+            ? PathParameters.QualifyBucket(scope, KeyText.Of(raw.Span), out bucket)
+            : NotYetKnown(node, type) ?? new DynamoError(ErrorCode.NotFound, "no_type");
+    }
 
-        return PathParameters.QualifyBucket(typeName, KeyText.Of(raw.Span), out bucket);
+    /// <summary>Attempts to find an active bucket type, or the sorted buckets of one.</summary>
+    public static bool TryScope(INodePort node, ByteString raw, out BucketScope scope)
+    {
+        scope = new BucketScope(TypedBucket.Default);
+        if (IsDefault(raw)) return true;
+        if (!PercentEncoding.TryDecodeUtf8(raw.Span, out var name)) return false;
+        scope = BucketScope.Parse(name, node.BucketTypes);
+        return node.BucketTypes.GetValueOrDefault(scope.Type) is { IsActive: true };
     }
 
     /// <summary>Converts a bucket name from a listing back to its original bytes.</summary>

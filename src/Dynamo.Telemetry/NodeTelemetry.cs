@@ -188,6 +188,7 @@ public sealed class NodeTelemetry : IDisposable
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
                 GroupsUnsettled = _counters.GroupsUnsettled,
+                Transactions = _counters.Transactions,
                 Watches = _counters.Watches,
                 ClocksAhead = _counters.ClocksAhead.Where(clock => reading.Peers.ContainsKey(clock.Key.Name))
                     .ToImmutableSortedDictionary(static clock => clock.Key.Name, static clock => clock.Value.TotalSeconds),

@@ -32,6 +32,9 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             OwnerReadRequest read => ("dynamo.owner_get", read.Key.Bucket, read.Key),
             ListRequest list => ("dynamo.list", list.Bucket ?? "", null),
             FindRequest find => ("dynamo.find", find.Range.Bucket, null),
+            RangeReadRequest range => ("dynamo.range", range.Partition.Bucket, range.Partition),
+            CommitRequest { Actions: [{ Key: var first }, ..] } => ("dynamo.commit", first.Bucket, first),
+            ReadTogetherRequest { Keys: [var first, ..] } => ("dynamo.read_together", first.Bucket, first),
             _ => ("dynamo.request", "", (Key?)null),
         };
         var caller = Activity.Current;

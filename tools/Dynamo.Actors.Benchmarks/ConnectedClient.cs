@@ -8,6 +8,7 @@ namespace Dynamo.Actors.Benchmarks;
 internal sealed class ConnectedClient : IAsyncDisposable
 {
     private readonly ActorSystem _system;
+    private readonly DynamoClientOptions _options;
 
     public ConnectedClient(string[] contacts, DynamoClientTls? tls = null)
     {
@@ -16,10 +17,14 @@ internal sealed class ConnectedClient : IAsyncDisposable
             akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
             """);
         _system = ActorSystem.Create("load", config.WithFallback(DynamoClient.DefaultConfig()));
-        Client = DynamoClient.Start(_system, new DynamoClientOptions { Contacts = contacts, Tls = tls });
+        _options = new DynamoClientOptions { Contacts = contacts, Tls = tls };
+        Client = DynamoClient.Start(_system, _options);
     }
 
     public DynamoClient Client { get; }
+
+    /// <summary>Starts an independent client, which stops with the actor system.</summary>
+    public DynamoClient StartAnother() => DynamoClient.Start(_system, _options);
 
     public async ValueTask DisposeAsync()
     {

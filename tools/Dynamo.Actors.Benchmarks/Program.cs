@@ -4,12 +4,14 @@ using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Actors.Benchmarks.Peers;
+using Dynamo.Actors.Benchmarks.Transactions;
 using Dynamo.Actors.Benchmarks.Watching;
 
 // Akka.NET programs that the bench and chaos tools start as child processes:
 //   client-load   clients that get, put and delete through Dynamo.Client, and write the history of it to standard output
 //   client-bench  a measured load through Dynamo.Client
 //   consistent    a session of compare-and-set and linearizable reads, on Dynamo or on etcd
+//   transactions  a session of transfers and range reads, on Dynamo or on etcd
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
 //   watch         a session of loads on a watched bucket
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
@@ -29,6 +31,8 @@ try
             return await ClientBench.Run(arguments);
         case "consistent":
             return await ConsistentBench.Run(arguments);
+        case "transactions":
+            return await TransactionsBench.Run(arguments);
         case "peers":
             return await PeersBench.Run(arguments);
         case "watch":
@@ -50,6 +54,7 @@ catch (UsageException wrong)
           client-load {ClientLoad.Usage}
           {ClientBench.Usage}
           {ConsistentBench.Usage}
+          {TransactionsBench.Usage}
           {PeersBench.Usage}
           {WatchBench.Usage}
           {DataTypesBench.Usage}

@@ -26,7 +26,7 @@ internal sealed class BenchCommand : RootCommand
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
-        The peers scenarios have their own defaults: --rounds 1 --turns 3 --seconds 3 --warm-up 25.
+        The peers scenarios, transactions and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
 
         Examples:
           ./build.sh bench --quick                                one short round, to see that everything runs
@@ -56,7 +56,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _turns = new("--turns")
     {
-        Description = "Measurements of each subject per round in consistent, watch, compare and peers: 1 to 1000. "
+        Description = "Measurements of each subject per round, where subjects alternate: 1 to 1000. "
             + "Default: 6, or 1 with --quick.",
         HelpName = "N",
     };
@@ -154,7 +154,7 @@ internal sealed class BenchCommand : RootCommand
         if (builds.FirstOrDefault(static build => !File.Exists(build)) is { } missing)
             return $"{missing} does not exist; --beside requires the Dynamo.Node.dll of a build.";
         if (builds.Length == 0 && scenarios.Any(static s => s.RequiresOtherBuild))
-            return "The compare scenario requires --beside with the Dynamo.Node.dll of another build.";
+            return "The compare scenarios require --beside with the Dynamo.Node.dll of another build.";
         return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
             ? "--beside can be repeated only with the compare and peers scenarios."
             : null;

@@ -15,6 +15,8 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private const string MayBeDeleted = "Only older backups have it, so it may have been deleted since. "
         + "Back up all nodes again, or copy it with --allow-stale.";
 
+    private const string Undecided = "It was locked by a transaction whose record is corrupt in the backups.";
+
     private readonly List<ReaderPool> _stores;
     private readonly List<NodeId> _hintOwners;
     private readonly int _partitionCount;
@@ -144,7 +146,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
         var end = pages.Where(page => page.Count == limit).Select(static page => page[^1].Key).Min();
         return [.. pages.SelectMany(static page => page).Where(row => end is null || row.Key.CompareTo(end) <= 0)
             .GroupBy(static row => row.Key).OrderBy(static rows => rows.Key)
-            .Select(static rows => (rows.Key, rows.All(static row => row.Item)))];
+            .Select(rows => (rows.Key, rows.All(static row => row.Item) && !IsCreatedByTransaction(rows.Key)))];
     }
 
     public ReadOnlyMemory<byte>? Cell(string name) => null;
@@ -170,6 +172,10 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     public void Dispose() => _stores.ForEach(static store => store.Dispose());
 
+    // A key that a committed transaction creates is stored as a tombstone until its intent has been applied.
+    private bool IsCreatedByTransaction(Key key) => !key.IsData && IsConsistent(key.Bucket)
+        && (Find(key, out var error).Siblings is [{ IsTombstone: false }] || error == Undecided);
+
     private int NValOf(string bucket) => Properties.PropertiesOf(bucket).NVal;
 
     private bool IsConsistent(string bucket) => Properties.PropertiesOf(bucket).Consistent;
@@ -190,9 +196,12 @@ internal sealed class BackupStores : INodeStore, IDisposable
             votes.Add(new BackedUpVote(TimeOf(manifest), group, ConsistentRow.Of(read.Stored)));
         }
 
-        var found = ConsistentBackups.Choose(votes, out var mayBeDeleted);
+        var chosen = ConsistentBackups.Choose(votes, out var mayBeDeleted);
+        string? decisionError = null;
+        var found = BackedUpIntents.Resolve(key, chosen, recordKey => Find(recordKey, out decisionError));
         error = found.IsEmpty && (votes.Count < _stores.Count || _misplaced.ContainsKey(key)) ? Corrupt
             : mayBeDeleted && !_allowStale && !found.Siblings[0].IsTombstone ? MayBeDeleted
+            : decisionError == Corrupt ? Undecided
             : null;
         return found;
     }

@@ -24,7 +24,8 @@ internal static class BucketTypeCommand
     private const string AcceptLossDetails = """
         A key of a consistent type is unavailable while a majority of its owners is down or has lost its data. If that
         data will not come back, this command reopens such keys with the newest values that the members still have.
-        Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed.
+        Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed,
+        so a transaction may be kept in part.
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It is safe to repeat.
@@ -111,7 +112,9 @@ internal static class BucketTypeCommand
         {
             if (!parse.GetValue(confirm))
                 throw new CommandFailure(
-                    ExitCode.Usage, "Accepting a loss can discard acknowledged writes. Add --confirm to proceed.");
+                    ExitCode.Usage,
+                    "Accepting a loss can discard acknowledged writes, and parts of transactions. "
+                    + "Add --confirm to proceed.");
             var body = new JsonObject { ["type"] = parse.GetValue(type) };
             await Send(session, parse, node, "accept-loss", body, " serves requests on every partition", cancel);
             return ExitCode.Success;

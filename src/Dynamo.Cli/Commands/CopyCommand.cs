@@ -12,7 +12,8 @@ internal sealed class CopyCommand
     private const string Details = """
         Copies bucket types, properties, values with their siblings, metadata, index terms and links, counters,
         sets and maps. Writes made by clients of the target are preserved. Run it again to copy later changes.
-        It is safe to interrupt with Ctrl-C: the next run continues.
+        It is safe to interrupt with Ctrl-C: the next run continues. Keys are copied one by one, so a transaction that
+        runs meanwhile may be copied in part.
 
         Progress is recorded in a checkpoint (notes) file, ./dynamo-copy.notes by default. Keep it until the last run.
         Copying a backup into the cluster it was taken from restores keys that were deleted since.

@@ -22,6 +22,9 @@ internal static class RestoreCommand
         after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
         should be refilled from that one, so restoring it requires --force.
 
+        Backups are not a snapshot across keys. After --whole-cluster or accept-loss, a transaction that ran while the
+        backups were being taken, or later, may be kept in part.
+
         Examples:
           dynamo restore --from /var/backups/shop/node1 --data /var/lib/dynamo
           dynamo restore --from /mnt/backup/node1 --data ./data/node1 --whole-cluster

@@ -12,8 +12,8 @@ internal static class StatusCommand
 
     private const string Details = """
         The output ends with a list of actions, most urgent first, or "Nothing to do.". It includes consistent types that
-        have lost their majority, nodes that lack data, mixed versions or protocol levels, and certificates that expire
-        within 21 days. The command waits up to five seconds for nodes that are catching up.
+        have lost their majority, nodes that lack data, stalled transactions, mixed versions or protocol levels, and
+        certificates that expire within 21 days. The command waits up to five seconds for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
         stored for nodes that were unreachable.
@@ -104,6 +104,8 @@ internal static class StatusCommand
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Error}");
         foreach (var note in StatusActions.Notes(cluster)) terminal.Text.WriteLine(note);
         foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
+        if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
+            terminal.Text.WriteLine(transactions);
         terminal.Text.WriteLine(SafetyActions.Summary(problems));
         if (actions.Count == 0) terminal.Text.WriteLine("Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");
@@ -201,6 +203,7 @@ internal static class StatusActions
             .Select(static r => r.Member.Name);
         var refilling = rows.Where(static r => r.Report?["refilling"]?.ToString() == "true").Select(static r => r.Member.Name);
         actions.AddRange(SafetyActions.Remaining(problems, [.. explained], refilling));
+        if (TransactionNotes.Stalled(rows.Select(static r => r.Report)) is { } stalled) actions.Add(stalled);
         if (rows.Select(static r => Text(r.Report?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
             actions.Add($"{link} See 'dynamo link' for details.");
         var hints = rows.Sum(static r => (r.Report?["hints"] as JsonObject)?.Sum(static h => Number(h.Value) ?? 0) ?? 0);

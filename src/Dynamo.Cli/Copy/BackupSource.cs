@@ -69,6 +69,8 @@ internal sealed class BackupSource : ICopySource
         }
 
         foreach (var node in coverage.Absent) yield return $"{node}: no backup";
+        if (_backups.Properties.Types.Values.Any(static type => type.Properties.Consistent))
+            yield return "A transaction that ran while the backups were being taken may be copied in part.";
     }
 
     public Task<IReadOnlyList<CopyType>> Types(IReadOnlyList<string> named, CancellationToken cancel)
@@ -78,6 +80,7 @@ internal sealed class BackupSource : ICopySource
             .Select(type => new CopyType(type.Name, ToJson(type.Properties))
             {
                 IsActive = type.IsActive,
+                AllowsSortedBuckets = type.Properties.Consistent,
                 IsConfigured = table.Entries.ContainsKey(TypedBucket.OfType(type.Name)),
                 ConfiguredBuckets = ConfiguredBuckets.OfType(table.Entries.Keys, type.Name).ToHashSet(),
             });
@@ -86,7 +89,8 @@ internal sealed class BackupSource : ICopySource
 
     public IAsyncEnumerable<string> Buckets(string type, string query, CancellationToken cancel) =>
         List(type == TypedBucket.Default ? null : TypedBucket.OfType(type)).SelectMany(static page => page)
-            .Concat(_backups.HintedKeys()).Select(CopyBucket.Of).Where(bucket => bucket.Type == type)
+            .Concat(_backups.HintedKeys()).Where(static key => !SortedBucket.IsReserved(key.Bucket))
+            .Select(CopyBucket.Of).Where(bucket => bucket.Type == type)
             .Select(static bucket => bucket.Name).Distinct().ToAsyncEnumerable();
 
     public Task<JsonObject> Properties(string type, string bucket, CancellationToken cancel) =>

@@ -27,7 +27,9 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
     public async Task<List<CopyBucket>> Buckets(
         CopyType type, SourceLister lister, IEnumerable<string> others, CancellationToken cancel)
     {
-        IEnumerable<string> names = options.Buckets;
+        // A name selects both the plain and the sorted bucket.
+        var names = options.Buckets.Concat(
+            type.AllowsSortedBuckets ? options.Buckets.Select(new BucketScope(type.Name, IsSorted: true).Mark) : []);
         if (options.Buckets.Count == 0)
         {
             // Whole buckets may be missing from the listing.
@@ -47,7 +49,7 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
     }
 
     /// <summary>Records that a bucket has keys or properties.</summary>
-    public void Found(CopyBucket bucket) => _found.Add(bucket.Name);
+    public void Found(CopyBucket bucket) => _found.Add(bucket.ShownName);
 
     /// <summary>Reports an error for each named bucket that does not exist, and for an empty source.</summary>
     public void ReportUnmatched()

@@ -147,9 +147,9 @@ internal sealed class CopyTally(CopyBucket bucket)
     private readonly long[] _results = new long[(int)KeyResult.Failed + 1];
     private long _keys;
 
-    public string Type => bucket.Type;
+    public string Type => bucket.ShownType;
 
-    public string Bucket => bucket.Name;
+    public string Bucket => bucket.ShownName;
 
     /// <summary>Keys that the source has listed.</summary>
     public long Keys => _keys;

@@ -104,7 +104,7 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         await SourceLister.ForEachBatch(
             inTarget, (names, token) => Compare(names.FindAll(name => !inSource.Contains(name)), false, token), cancel);
         _keys += keys;
-        report.Verified(new VerifiedBucket(bucket.Type, bucket.Name, keys, report.Failures - before));
+        report.Verified(new VerifiedBucket(bucket.ShownType, bucket.ShownName, keys, report.Failures - before));
 
         async Task Compare(List<byte[]> names, bool isListed, CancellationToken token)
         {

@@ -25,6 +25,7 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
     private const int ProbesPerRequest = 16;
 
     private readonly Instant _openedAt = CopyClock.Now;
+    private List<CopyType> _types = [];
 
     /// <summary>The cluster's name and address.</summary>
     public string Address =>
@@ -50,9 +51,14 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
             {
                 IsActive = (bool?)type["active"] == true,
                 IsConfigured = (bool?)type["configured"],
-                ConfiguredBuckets = type["buckets"]?.AsArray().Select(static name => (string)name!).ToHashSet(),
+                AllowsSortedBuckets = type["sorted_buckets"] is not null,
+                ConfiguredBuckets = type["buckets"]?.AsArray().Select(static name => (string)name!)
+                    .Concat((type["sorted_buckets"] as JsonArray ?? [])
+                        .Select(static n => SortedBucket.Mark + (string)n!))
+                    .ToHashSet(),
             });
-        return CopyType.Select([.. types], named, Name);
+        _types = [.. types];
+        return CopyType.Select(_types, named, Name);
     }
 
     public async IAsyncEnumerable<string> Buckets(
@@ -60,6 +66,16 @@ internal sealed class DynamoSource(NodeClient node, JsonNode cluster, StoreIds s
     {
         await foreach (var page in node.Stream($"{CopyBucket.PathOf(type)}/buckets?buckets=stream{query}", cancel))
             foreach (var bucket in page.Buckets ?? []) yield return bucket;
+
+        // A type that really has the name of these buckets' scope hides them from every interface but .NET.
+        var sorted = new BucketScope(type, IsSorted: true);
+        if (!_types.Exists(known => known.Name == type && known.AllowsSortedBuckets)) yield break;
+        if (_types.Exists(known => known.Name == $"{sorted}"))
+            throw new CommandFailure(
+                ExitCode.Failure, $"The type {sorted} hides its sorted buckets. Copy from a backup.");
+        var path = CopyBucket.PathOf(sorted.ToString());
+        await foreach (var page in node.Stream($"{path}/buckets?buckets=stream{query}", cancel))
+            foreach (var bucket in page.Buckets ?? []) yield return sorted.Mark(bucket);
     }
 
     public async Task<JsonObject> Properties(string type, string bucket, CancellationToken cancel)

@@ -68,6 +68,9 @@ internal sealed record CopyType(string Name, JsonObject Properties)
     /// <summary>The buckets whose properties were ever set, with or without keys; null if unknown.</summary>
     public IReadOnlySet<string>? ConfiguredBuckets { get; init; }
 
+    /// <summary>Whether it can have sorted buckets, which takes a consistent type and version 0.5.0.</summary>
+    public bool AllowsSortedBuckets { get; init; }
+
     /// <summary>Returns one of its buckets.</summary>
     public CopyBucket Bucket(string name) =>
         new(Name, name, DataKinds.TryParse((string?)Properties["datatype"], out var kind) ? kind : null);
@@ -82,12 +85,18 @@ internal sealed record CopyType(string Name, JsonObject Properties)
 
 /// <summary>A bucket.</summary>
 /// <param name="Type">Its bucket type.</param>
-/// <param name="Name">Its name.</param>
+/// <param name="Name">Its name, with the marker of a <see cref="SortedBucket"/> if it is one.</param>
 /// <param name="DataType">The data type of all its keys; null if each key may have any.</param>
 internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
 {
     /// <summary>The path of the bucket in the HTTP API of both Riak and Dynamo.</summary>
-    public string Path => $"{PathOf(Type)}/buckets/{Uri.EscapeDataString(Name)}";
+    public string Path => $"{PathOf(ShownType)}/buckets/{Uri.EscapeDataString(ShownName)}";
+
+    /// <summary>The type as users name it: <c>TYPE:sorted</c> for a sorted bucket.</summary>
+    public string ShownType => BucketScope.Of(Type, Name).ToString();
+
+    /// <summary>The name without a marker.</summary>
+    public string ShownName => SortedBucket.WithoutMarker(Name);
 
     /// <summary>Returns the prefix of the paths of a type's buckets.</summary>
     public static string PathOf(string type) =>
@@ -116,7 +125,7 @@ internal sealed record CopyBucket(string Type, string Name, DataKind? DataType)
     public string FormatKey(byte[] name) =>
         TerminalText.Escape($"{(Type == TypedBucket.Default ? Name : ToString())}/{KeyText.Of(name)}");
 
-    public override string ToString() => $"{Type}/{Name}";
+    public override string ToString() => $"{ShownType}/{ShownName}";
 }
 
 /// <summary>A conditional read of one key.</summary>

@@ -55,8 +55,8 @@ public sealed partial class DynamoClient
         return new WriteAnswer(key, outcome);
     }
 
-    private bool IsKnownConsistent(Key key) =>
-        TypedBucket.IsTyped(key.Bucket) && _consistentTypes.ContainsKey(TypedBucket.TypeOf(key.Bucket));
+    private bool IsKnownConsistent(Key key) => key.IsSorted
+        || (TypedBucket.IsTyped(key.Bucket) && _consistentTypes.ContainsKey(TypedBucket.TypeOf(key.Bucket)));
 
     private void RememberIfConsistent(ReadAnswer read)
     {

@@ -1,6 +1,6 @@
 namespace Dynamo.Client;
 
-/// <summary>One page of the results of an <see cref="IndexQuery"/>.</summary>
+/// <summary>One page of the results of an <see cref="IndexQuery"/> or a <see cref="RangeQuery"/>.</summary>
 /// <typeparam name="T">The type of a result.</typeparam>
 /// <param name="Items">The results, in the query's order.</param>
 /// <param name="Continuation">

@@ -18,6 +18,7 @@ internal sealed partial class RequestRouter
     // Returns null until a node has reported on the bucket's type.
     private bool? IsConsistent(Key key) =>
         !TypedBucket.IsTyped(key.Bucket) || key.IsData ? false
+        : key.IsSorted ? true
         : _isConsistentByType.TryGetValue(TypedBucket.TypeOf(key.Bucket), out var isConsistent) ? isConsistent
         : _protocolLevel < ConsistentType.Level ? false
         : null;
@@ -25,10 +26,25 @@ internal sealed partial class RequestRouter
     private bool MayUseFallback(ClientRequest request) => request switch
     {
         ConsistentWriteRequest or BucketAdminRequest => false,
+        CommitRequest or ReadTogetherRequest or RangeReadRequest => false,
         GetRequest get => IsConsistent(get.Key) != true,
         ReadListing { Bucket: { } bucket } => IsConsistent(KeyOf(bucket)) != true,
         FindRequest find => IsConsistent(KeyOf(find.Range.Bucket)) != true,
         _ => true,
+    };
+
+    // A commit with a token is coordinated where its transaction record is stored, which saves that record a hop.
+    private static Key RoutingKeyOf(CommitRequest commit) =>
+        commit is { Token: { } token, Actions: [{ Key.Bucket: var bucket }, ..] } && commit.Validate() is null
+            ? token.RecordKey(TypedBucket.TypeOf(bucket))
+            : commit.Actions[0].Key;
+
+    private static Outcome? ValidateMultiKey(ClientRequest request) => request switch
+    {
+        CommitRequest commit => commit.Validate(),
+        ReadTogetherRequest together => together.Validate(),
+        RangeReadRequest range => range.Validate(),
+        _ => null,
     };
 
     // Asks the node to report the bucket's traits if they are still needed.

@@ -197,6 +197,12 @@ internal sealed partial class RequestRouter
                 return increment with { Options = WithTimeout(increment.Options, hasDefaultTimeout, left) };
             case FindRequest find:
                 return find with { Timeout = NodeSideTimeout(left) };
+            case RangeReadRequest range:
+                return range with { Timeout = NodeSideTimeout(left) };
+            case ReadTogetherRequest together:
+                return together with { Timeout = NodeSideTimeout(left) };
+            case CommitRequest commit:
+                return commit with { Timeout = NodeSideTimeout(left) };
             default:
                 return routed.Request;
         }

@@ -92,6 +92,9 @@ internal sealed partial class RequestRouter
             DeleteRequest delete => (delete.Key, delete.Options.Timeout),
             ConsistentWriteRequest write => (write.Key, write.Options.Timeout),
             IncrementRequest increment => (increment.Key, increment.Options.Timeout),
+            RangeReadRequest range => (range.Partition, range.Timeout),
+            ReadTogetherRequest together => (together.Keys[0], together.Timeout),
+            CommitRequest commit => (RoutingKeyOf(commit), commit.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
             WatchRequest watch => (KeyOf(watch.Bucket), watch.Wait + WatchRequest.StartTimeout + _settings.Timeout),
@@ -263,6 +266,7 @@ internal sealed partial class RequestRouter
         if (request is ConsistentWriteRequest { Condition: var condition } && !Enum.IsDefined(condition))
             return new BadRequest($"No write condition has the number {(int)condition}.");
         if (FindRequest.Reject(request, rings: null) is { } invalid) return invalid;
+        if (ValidateMultiKey(request) is { } rejection) return rejection;
         if (RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
         if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");
@@ -276,6 +280,8 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            CommitRequest or ReadTogetherRequest => ("transactions", TransactionLimits.Level),
+            _ when SortedBucket.Is(BucketTypes.BucketOf(request)) => ("sorted buckets", TransactionLimits.Level),
             ConsistentWriteRequest => ("consistent buckets", ConsistentType.Level),
             FindRequest { Range.IsDescending: true } => ("descending index queries", FindRequest.DescendingLevel),
             FindRequest => ("secondary indexes", FindRequest.Level),
@@ -376,7 +382,9 @@ internal sealed partial class RequestRouter
     {
         // A bucket's polls all start at the head of one preference list, so that only one node follows its logs.
         // So do changes of its properties, so that one node orders those of all clients.
-        if (routed.Request is WatchRequest or BucketAdminRequest) return default;
+        // So do the commits of a session, so that one node keeps its record cached.
+        if (routed.Request is WatchRequest or BucketAdminRequest or CommitRequest { Token.Sequence: > 0 })
+            return default;
         var node = _settings.Routing == RequestRouting.AnyNode || routed.Request is FindRequest
             ? _nodes!.NextHealthy(ref _roundRobinCursor, now)
             : _nodes!.ChooseOwner(list[..Math.Min(list.Length, ReplicationFactorOf(routed.Key.Bucket))], now);
@@ -417,7 +425,9 @@ internal sealed partial class RequestRouter
             PutRequest put => new TimedOut(QuorumKind.W, put.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
             DeleteRequest delete => new TimedOut(QuorumKind.W, delete.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
             IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
-            ConsistentWriteRequest => new TimedOut(QuorumKind.PW, (n / 2) + 1, 0, routed.MayHaveExecuted),
+            ConsistentWriteRequest or CommitRequest =>
+                new TimedOut(QuorumKind.PW, (n / 2) + 1, 0, routed.MayHaveExecuted),
+            RangeReadRequest or ReadTogetherRequest => routed.Rejection ?? new TimedOut(QuorumKind.PR, (n / 2) + 1, 0),
             ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
             FindRequest or WatchRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),

@@ -35,14 +35,18 @@ public sealed partial class DynamoClient
         var stored = await Change(key, Changed, rules, cancellationToken).ConfigureAwait(false);
         return stored is null ? default : _format.Read<T>(key, stored);
 
-        Value? Changed(Value? found)
-        {
-            if (change(found is null ? default : _format.Read<T>(key, found)) is not { } item) return null;
-            var value = ToValue(key, item);
-            var extended = found is null ? value : value.Inherit<T>(found, _format);
-            // A declared field in which the object no longer has a term must not be inherited.
-            return ReferenceEquals(extended, value) ? value : WithIndexTerms(key, extended, item);
-        }
+        Value? Changed(Value? found) => change(found is null ? default : _format.Read<T>(key, found)) is { } item
+            ? ToUpdatedValue(key, item, found)
+            : null;
+    }
+
+    // Serializes an object that replaces a stored value, if there is one, and keeps that value's metadata.
+    private Value ToUpdatedValue<T>(Key key, T item, Value? found)
+    {
+        var value = ToValue(key, item);
+        var extended = found is null ? value : value.Inherit<T>(found, _format);
+        // A declared field in which the object no longer has a term must not be inherited.
+        return ReferenceEquals(extended, value) ? value : WithIndexTerms(key, extended, item);
     }
 
     // A new value that `change` returns must already contain its index terms.
@@ -200,7 +204,8 @@ public sealed partial class DynamoClient
         read.Siblings.IsEmpty ? null : read.Merged ?? Merging.Latest(read.Siblings);
 
     // Formats a bucket as C# arguments, for the sample code in error messages.
-    private static string BucketArguments(string bucket) => TypedBucket.IsTyped(bucket)
-        ? $"\"{TypedBucket.TypeOf(bucket)}\", \"{TypedBucket.BucketOf(bucket)}\""
+    private static string BucketArguments(string bucket) => SortedBucket.Is(bucket)
+        ? $"BucketName.Sorted(\"{TypedBucket.TypeOf(bucket)}\", \"{BucketScope.NameOf(bucket)}\")"
+        : TypedBucket.IsTyped(bucket) ? $"\"{TypedBucket.TypeOf(bucket)}\", \"{TypedBucket.BucketOf(bucket)}\""
         : $"\"{bucket}\"";
 }

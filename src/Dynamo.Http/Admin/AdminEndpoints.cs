@@ -79,6 +79,13 @@ internal static class AdminEndpoints
             var reading = ctx.Node.Reading();
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
+            json.WriteStartObject("transactions");
+            json.WriteNumber("open", reading.Transactions.Open);
+            json.WriteNumber("stalled", reading.Transactions.Stalled);
+            json.WriteNumber("locked_keys", reading.Transactions.LockedKeys);
+            json.WriteNumber("committed", reading.Transactions.Committed);
+            json.WriteNumber("conflicts", reading.Transactions.Conflicts);
+            json.WriteEndObject();
             json.WriteObjects("certificates", reading.Certificates, certificate =>
             {
                 json.WriteString("listener", certificate.Listener);
@@ -126,7 +133,7 @@ internal static class AdminEndpoints
         var list = ring.PreferenceList(partition, ring.Nodes.Length);
         await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("bucket", BucketScope.NameOf(ctx.Bucket));
             json.WriteString("key", KeyText.Of(ctx.Key.Name));
             json.WriteNumber("n_val", n);
             json.WriteNumber("partition", partition.Index);
@@ -154,7 +161,7 @@ internal static class AdminEndpoints
         await HttpResponses.JsonObject(ctx, json =>
         {
             json.WriteString("node", ctx.Node.Self.Name);
-            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("bucket", BucketScope.NameOf(ctx.Bucket));
             json.WriteString("key", KeyText.Of(ctx.Key.Name));
             json.WriteNumber("partition", ctx.Node.Ring.PartitionOf(ctx.Key).Index);
             json.WriteString("status", local.Status.ToString().ToLowerInvariant());

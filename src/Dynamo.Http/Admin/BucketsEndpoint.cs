@@ -9,7 +9,9 @@ internal static class BucketsEndpoint
 
     public static async Task Get(HttpRequestContext ctx)
     {
-        var type = ctx.Target.Query("type") is { Length: > 0 } named ? named : TypedBucket.Default;
+        var scope = BucketScope.Parse(
+            ctx.Target.Query("type") is { Length: > 0 } named ? named : TypedBucket.Default, ctx.Node.BucketTypes);
+        var type = scope.Type;
         if (type != TypedBucket.Default && ctx.Node.BucketTypes.GetValueOrDefault(type) is not { IsActive: true })
         {
             await HttpResponses.Text(ctx, 404, BucketTypes.UnknownTypeMessage(type)).ConfigureAwait(false);
@@ -26,7 +28,7 @@ internal static class BucketsEndpoint
                 return;
             }
 
-            names.AddRange(listing.Names.Select(static name => Encoding.UTF8.GetString(name.Span)));
+            names.AddRange(scope.Select(listing.Names).Select(static name => Encoding.UTF8.GetString(name.Span)));
             // Leaving the loop cancels the listing on every node.
             if (listing.Last || names.Count > MaxBuckets) break;
         }

@@ -32,7 +32,7 @@ internal static class InspectEndpoint
         var limit = ctx.Target.Query("whole") == "true" ? int.MaxValue : MaxShownBytes;
         await HttpResponses.JsonObject(ctx, json =>
         {
-            json.WriteString("bucket", TypedBucket.BucketOf(ctx.Bucket));
+            json.WriteString("bucket", BucketScope.NameOf(ctx.Bucket));
             json.WriteString("key", KeyText.Of(ctx.Key.Name));
             json.WriteString("path", ctx.KeyPath(ctx.Key));
             json.WriteBoolean("deleted", outcome is NotFound { DeletedAt: not null });

@@ -55,7 +55,8 @@ internal static class RecordJson
         json.WriteEndObject();
     }
 
-    private static void WriteIndex(Utf8JsonWriter json, Value value)
+    /// <summary>Writes the terms of each of a value's index fields.</summary>
+    public static void WriteIndex(Utf8JsonWriter json, Value value)
     {
         var fields = new SortedDictionary<string, List<string>>(StringComparer.Ordinal);
         var latin = StoredHeader.Latin(value);

@@ -3,7 +3,7 @@ namespace Dynamo.Http;
 /// <summary>The wire format of <c>/admin/versions</c>.</summary>
 /// <remarks>
 /// <code>
-///   key:       1 = CRDT | 0, type, bucket (strings), name (bytes)
+///   key:       0 = plain | 1 = CRDT | 2 = sorted, type, bucket (strings), name (bytes)
 ///   read:      1, count, (key, digest of the client's copy)*
 ///   response:  1, number of keys processed, then for each changed key:  index, 0 = no live value
 ///                                                                            1 = found, digest, record
@@ -22,6 +22,7 @@ internal static class VersionsWireFormat
 
     private const byte Format = 1;
     private const byte Missing = 0, Live = 1, Failed = 2, Deleted = 3;
+    private const byte PlainKey = 0, DataKey = 1, SortedKey = 2;
 
     public static byte[] EncodeReadRequest(IReadOnlyList<(Key Key, ulong Known)> queries)
     {
@@ -137,20 +138,24 @@ internal static class VersionsWireFormat
     private static void Write(WireWriter to, Key key)
     {
         var bucket = key.IsData ? DataBucket.WithoutMarker(key.Bucket) : key.Bucket;
-        to.Bool(key.IsData);
+        to.Byte(key.IsData ? DataKey : key.IsSorted ? SortedKey : PlainKey);
         to.Text(TypedBucket.TypeOf(bucket));
-        to.Text(TypedBucket.BucketOf(bucket));
+        to.Text(BucketScope.NameOf(bucket));
         to.Bytes(key.UserName);
     }
 
     private static Key ReadKey(ref WireReader from)
     {
-        var isData = from.Bool();
+        var kind = from.Byte();
+        if (kind > SortedKey) from.Fail($"A key has the unknown kind {kind}.");
         var (type, bucket) = (from.Text(Key.MaxBucketBytes), from.Text(Key.MaxBucketBytes));
         var name = from.Bytes(Key.MaxNameBytes);
         Key key = null!;
         if (from.Failed) return key;
-        var error = isData ? Key.CreateData(type, bucket, name, out key) : Key.Create(type, bucket, name, out key);
+        bucket = new BucketScope(type, kind == SortedKey).Mark(bucket);
+        var error = kind == DataKey
+            ? Key.CreateData(type, bucket, name, out key)
+            : Key.Create(type, bucket, name, out key);
         if (error is not null) from.Fail(error.Message);
         return key;
     }

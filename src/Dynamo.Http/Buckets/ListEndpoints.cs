@@ -55,6 +55,9 @@ internal static class ListEndpoints
         }
 
         var pages = ctx.Node.List(new ListRequest(bucket, timeout), ctx.Aborted);
+        if (field == "buckets")
+            pages = pages.Select(
+                page => page is Listing all ? all with { Names = [.. ctx.Scope.Select(all.Names)] } : page);
         await (mode == "stream" ? Stream(ctx, pages, field, props, propsFirst) : SendBuffered(ctx, pages, field, props)).ConfigureAwait(false);
     }
 

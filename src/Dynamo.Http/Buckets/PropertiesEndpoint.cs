@@ -67,7 +67,7 @@ internal static class PropertiesEndpoint
     public static void Write(Utf8JsonWriter json, string? bucket, BucketProperties properties, bool isActive = false)
     {
         json.WriteStartObject("props");
-        if (bucket is not null) json.WriteString("name", TypedBucket.BucketOf(bucket));
+        if (bucket is not null) json.WriteString("name", BucketScope.NameOf(bucket));
         // Riak reports "active" for bucket types and their buckets, except for the default type.
         if (isActive) json.WriteBoolean("active", true);
         json.WriteBoolean("allow_mult", properties.AllowMult);

@@ -37,7 +37,10 @@ internal static class TypeEndpoints
             if (configured is not null)
             {
                 json.WriteBoolean("configured", configured.Contains(TypedBucket.OfType(type.Name)));
-                json.WriteStrings("buckets", ConfiguredBuckets.OfType(configured, type.Name));
+                var bySorted = ConfiguredBuckets.OfType(configured, type.Name)
+                    .ToLookup(name => BucketScope.Of(type.Name, name).IsSorted, SortedBucket.WithoutMarker);
+                json.WriteStrings("buckets", bySorted[false]);
+                if (type.Properties.Consistent) json.WriteStrings("sorted_buckets", bySorted[true]);
             }
         });
     });

@@ -128,6 +128,8 @@ function addStatusBanners(addBanner) {
   if (node.absence) addBanner("bad", h("b", null, "This node is not serving requests: "), node.absence);
   if (node.storage.error) addBanner("bad", h("b", null, "Storage is failing: "), node.storage.error);
   addSafetyBanners(state.safety, addBanner);
+  if (node.transactions?.stalled > 0) addBanner("bad", h("b", null, `${cluster.self} has ${plural(node.transactions.stalled, "stalled transaction")}. `),
+    "The keys stay locked until they and the transaction's record have a majority. Start the nodes that are down.");
   const unreachable = rows(cluster).filter((row) => !row.reachable && row.step !== "gone");
   const downMembers = unreachable.filter((row) => !row.states.includes("joining")).map((row) => row.name);
   const joiners = unreachable.filter((row) => row.states.includes("joining")).map((row) => row.name);

@@ -30,8 +30,9 @@ export async function openBuckets(type) {
 }
 
 function typeLinks(types, current) {
-  const active = types.filter((type) => type.active);
-  return active.length > 1 && h("p", { class: "tabs" }, h("span", { class: "quiet" }, "Bucket type"), active.map(({ name }) => {
+  // The sorted buckets of a consistent type are addressed as a type of their own.
+  const names = types.filter((type) => type.active).flatMap(({ name, props }) => (props.consistent ? [name, `${name}:sorted`] : [name]));
+  return names.length > 1 && h("p", { class: "tabs" }, h("span", { class: "quiet" }, "Bucket type"), names.map((name) => {
     const encoded = name === "default" ? "" : encodeName(name, false);
     return h("a", { href: `#keys${encoded && `?type=${encoded}`}`, "aria-current": encoded === current && "true" }, name);
   }));

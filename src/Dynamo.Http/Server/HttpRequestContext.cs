@@ -17,7 +17,10 @@ internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpO
 
     public RequestTarget Target { get; } = target;
 
-    public string Type { get; set; } = TypedBucket.Default;
+    /// <summary>The bucket type, and whether the request names its sorted buckets.</summary>
+    public BucketScope Scope { get; set; } = new(TypedBucket.Default);
+
+    public string Type => Scope.Type;
 
     /// <summary>The bucket in <see cref="TypedBucket"/> form; empty if the path has none.</summary>
     public string Bucket { get; set; } = "";
@@ -43,11 +46,12 @@ internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpO
     public bool IsMethod(string method) => string.Equals(Request.Method, method, StringComparison.Ordinal);
 
     /// <summary>Returns a bucket's path in the request's URL style. As in Riak, the type is omitted.</summary>
-    public string BucketPath(string bucket) => (IsLegacyPath ? "/riak/" : "/buckets/") + Encode(TypedBucket.BucketOf(bucket));
+    public string BucketPath(string bucket) =>
+        (IsLegacyPath ? "/riak/" : "/buckets/") + Encode(BucketScope.NameOf(bucket));
 
     /// <summary>Returns a key's path in the request's URL style; the resource is "keys" or "datatypes".</summary>
     public string KeyPath(Key key, string resource = "keys") =>
-        (Target.Type is null && Type == TypedBucket.Default ? "" : "/types/" + Encode(Type))
+        (Target.Type is null && Type == TypedBucket.Default ? "" : "/types/" + Encode(Scope.ToString()))
         + BucketPath(key.Bucket) + (IsLegacyPath ? "/" : $"/{resource}/") + PercentEncoding.Encode(key.Name);
 
     private static string Encode(string text) => PercentEncoding.Encode(System.Text.Encoding.UTF8.GetBytes(text));

@@ -25,12 +25,12 @@ internal static class PathParameters
     public static PlusInKeys PlusSetting(INodePort node) => ClusterSettings.PlusOf(node.Properties(ClusterSettings.Bucket));
 
     /// <summary>Validates a client's bucket name and joins it with its type; see <see cref="TypedBucket"/>.</summary>
-    public static DynamoError? QualifyBucket(string type, string bucket, out string qualified)
+    public static DynamoError? QualifyBucket(BucketScope scope, string bucket, out string qualified)
     {
         qualified = "";
         return bucket == ClusterSettings.Bucket
             ? DynamoError.Invalid("This bucket name is reserved for the cluster's settings.")
-            : Key.ValidateBucket(bucket) ?? TypedBucket.Encode(type, bucket, out qualified);
+            : Key.ValidateBucket(bucket) ?? TypedBucket.Encode(scope.Type, scope.Mark(bucket), out qualified);
     }
 
     /// <summary>Decodes the bucket type. Fails unless it exists and is active.</summary>
@@ -40,8 +40,8 @@ internal static class PathParameters
         // The admin key endpoints take the type as a query parameter.
         if (ctx.Target.Segments is ["admin", ..] && route.BucketSegment > 0 && ctx.Target.Query("type") is { Length: > 0 } named) typeName = named;
         if (typeName == TypedBucket.Default) return null;
-        ctx.Type = typeName;
-        return ctx.Node.BucketTypes.GetValueOrDefault(typeName) is { IsActive: true } ? null
+        ctx.Scope = BucketScope.Parse(typeName, ctx.Node.BucketTypes);
+        return ctx.Node.BucketTypes.GetValueOrDefault(ctx.Type) is { IsActive: true } ? null
             : new DynamoError(ErrorCode.NotFound, BucketTypes.UnknownTypeMessage(typeName));
     }
 
@@ -60,12 +60,13 @@ internal static class PathParameters
         if (!PercentEncoding.TryDecodeUtf8(bucket, out var text))
             return DynamoError.Invalid(
                 "The bucket is not valid UTF-8 text; a bucket's name must be, while a key may have any bytes.");
-        if (QualifyBucket(ctx.Type, text, out var qualified) is { } error) return error;
+        if (QualifyBucket(ctx.Scope, text, out var qualified) is { } error) return error;
         ctx.Bucket = qualified;
         if (route.KeySegment == 0) return null;
         if (!PercentEncoding.TryDecode(ctx.Target.Segments[route.KeySegment], plusIsSpace, out var name))
             return DynamoError.Invalid("The key has a % that is not followed by two hexadecimal digits.");
-        if (Key.Create(ctx.Type, text, KeyText.Bytes(name), out var key) is { } keyError) return keyError;
+        if (Key.Create(ctx.Type, ctx.Scope.Mark(text), KeyText.Bytes(name), out var key) is { } keyError)
+            return keyError;
         ctx.NamedKey = key;
         return null;
     }

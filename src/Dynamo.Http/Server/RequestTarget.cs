@@ -19,8 +19,8 @@ internal sealed class RequestTarget
     }
 
     /// <summary>
-    /// The path segments, without any <c>/types/{type}</c> prefix before <c>/buckets</c>. A trailing slash yields an
-    /// empty last segment.
+    /// The path segments, without any <c>/types/{type}</c> prefix before <c>/buckets</c>, <c>/transaction</c> or
+    /// <c>/snapshot</c>. A trailing slash yields an empty last segment.
     /// </summary>
     public string[] Segments { get; }
 
@@ -40,7 +40,7 @@ internal sealed class RequestTarget
         var mark = raw.IndexOf('?');
         var path = mark < 0 ? raw : raw[..mark];
         var segments = path is "/" or "" ? [] : path[(path[0] == '/' ? 1 : 0)..].Split('/');
-        var type = segments is ["types", var named, "buckets", ..] ? named : null;
+        var type = segments is ["types", var named, "buckets" or "transaction" or "snapshot", ..] ? named : null;
         if (type is not null) segments = segments[2..];
         return new RequestTarget(segments, type, mark < 0 ? [] : ParseQuery(raw[(mark + 1)..]));
     }

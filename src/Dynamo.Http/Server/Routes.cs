@@ -40,6 +40,14 @@ internal sealed class Routes(MinuteWindow window)
 
     private readonly Route _index = new(Read, 1, 0, IndexEndpoint.Get) { AccessesKeys = true };
 
+    private readonly Route _range = new(Read, 1, 3, RangeEndpoint.Get) { AccessesKeys = true };
+
+    private readonly Route _transaction =
+        new(new((Right.Write, "POST")), 0, 0, TransactionEndpoints.Commit) { AccessesKeys = true };
+
+    private readonly Route _snapshot =
+        new(new((Right.Read, "POST")), 0, 0, TransactionEndpoints.Snapshot) { AccessesKeys = true };
+
     private readonly Route _watch = new(Read, 1, 0, WatchEndpoint.Get) { IsEndless = true };
 
     private readonly Route _riakPreflist = new(Read, 1, 3, Preflist.Get);
@@ -113,6 +121,9 @@ internal sealed class Routes(MinuteWindow window)
         ["buckets", _, "datatypes"] or ["buckets", _, "datatypes", ""] => _newDataType,
         ["buckets", _, "datatypes", _] => _dataType,
         ["buckets", _, "index", _] or ["buckets", _, "index", _, _] or ["buckets", _, "index", _, _, _] => _index,
+        ["buckets", _, "range", _] => _range,
+        ["transaction"] => _transaction,
+        ["snapshot"] => _snapshot,
         ["buckets", _, "watch"] => _watch,
         ["buckets", _, "props"] => _props,
         ["types", _, "props"] => _typeProps,

@@ -8,7 +8,7 @@ namespace Dynamo.Client;
 ///   command   version (1) | the largest reply that the sender accepts | body | the rejection, if the body is a stub
 ///   reply     version (1) | body | outcome
 ///   body      tag (TagCodec) | 0 | request (WireCodec)
-///             tag (TagCodec) | 1 to 4, for Get, Put, Delete, Increment | the key, as a get request     (a stub)
+///             tag (TagCodec) | 1 to 6, for the kind of command | its key, as a get request     (a stub)
 /// </code>
 /// Akka.Remote drops a message that is oversized or cannot be serialized without notifying the sending actor, and a
 /// serializer does not know that actor. Such a command is therefore sent as a stub with the reason for its rejection,
@@ -32,6 +32,8 @@ internal static class CommandCodec
         PutStub = 2,
         DeleteStub = 3,
         IncrementStub = 4,
+        CommitStub = 5,
+        ReadTogetherStub = 6,
     }
 
     /// <summary>Serializes a command, or a stub if it is invalid or larger than <paramref name="maxBytes"/>.</summary>
@@ -102,7 +104,7 @@ internal static class CommandCodec
         ReadVersion(ref from);
         var command = ReadBody(ref from);
         var outcome = WireCodec.ReadOutcome(ref from);
-        if (outcome is { IsSuccess: true } and not (Found or NotFound or Stored))
+        if (outcome is { IsSuccess: true } and not (Found or NotFound or Stored or Committed or KeySnapshot))
             from.Fail($"{outcome.GetType().Name} is not an outcome of a command.");
         return FinishReading(ref from, out error) ? new DynamoReply(command!, outcome!) : null;
     }
@@ -129,7 +131,11 @@ internal static class CommandCodec
         // TooLarge would claim that the write failed. The context is dropped along with the siblings, because a write
         // with it would overwrite versions that the sender has never seen.
         Stored => new Stored(default, []),
-        Found or NotFound => new TooLarge(
+        Committed committed => new Committed([.. committed.Writes.Select(static _ => new Stored(default, []))]),
+        // Each failure has a key, which may be long.
+        Canceled canceled => new Canceled([canceled.Failures.FirstOrDefault(
+            static failure => failure.Reason != CancelReason.Conflict, canceled.Failures[0])]),
+        Found or NotFound or KeySnapshot => new TooLarge(
             $"The reply has {size} bytes, but at most {maxBytes} fit into an Akka.Remote frame. {Remedy}."),
         _ => outcome,
     };
@@ -143,6 +149,8 @@ internal static class CommandCodec
             Get => BodyKind.GetStub,
             Put => BodyKind.PutStub,
             Delete => BodyKind.DeleteStub,
+            Commit => BodyKind.CommitStub,
+            ReadTogether => BodyKind.ReadTogetherStub,
             _ => BodyKind.IncrementStub,
         }));
         WireCodec.WriteRequest(to, isStub ? new GetRequest(command.Key, GetOptions.None) : command.ToRequest());
@@ -174,6 +182,12 @@ internal static class CommandCodec
             },
             (BodyKind.Complete, IncrementRequest { Key.IsData: false } increment) =>
                 new Increment(increment.Key, increment.Delta) { Options = increment.Options },
+            (BodyKind.Complete, CommitRequest { Actions.IsEmpty: false, Token: null or { Sequence: 0 } } commit) =>
+                new Commit(commit.Actions) { Token = commit.Token?.Name, Options = new() { Timeout = commit.Timeout } },
+            (BodyKind.Complete, ReadTogetherRequest { Keys.IsEmpty: false } read) =>
+                new ReadTogether(read.Keys) { Options = new() { Timeout = read.Timeout } },
+            (BodyKind.CommitStub, GetRequest stub) => new Commit(new TransactionAction(stub.Key, ActionKind.Check)),
+            (BodyKind.ReadTogetherStub, GetRequest stub) => new ReadTogether(stub.Key),
             (BodyKind.GetStub, GetRequest stub) => new Get(stub.Key),
             (BodyKind.PutStub, GetRequest stub) => new Put(stub.Key, new Value()),
             (BodyKind.DeleteStub, GetRequest stub) => new Delete(stub.Key),
@@ -182,7 +196,7 @@ internal static class CommandCodec
         };
         if (command is not null)
             return command with { Tag = tag, Rejection = kind == BodyKind.Complete ? null : IncompleteCopy };
-        from.Fail("The command is not a Get, Put, Delete or Increment.");
+        from.Fail("The command is not a Get, Put, Delete, Increment, Commit or ReadTogether.");
         return null;
     }
 

@@ -4,7 +4,7 @@ using Akka.Serialization;
 
 namespace Dynamo.Client;
 
-/// <summary>The Akka serializer for the four commands and their reply; see <see cref="CommandCodec"/>.</summary>
+/// <summary>The Akka serializer for the commands and their reply; see <see cref="CommandCodec"/>.</summary>
 internal sealed class CommandSerializer : SerializerWithStringManifest
 {
     /// <summary>The serializer identifier. It is part of the wire format and never changes.</summary>

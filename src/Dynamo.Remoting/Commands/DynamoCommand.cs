@@ -44,7 +44,7 @@ public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeed
     {
         if (Rejection is not null) return Rejection;
         if (this is { Key: null } or Get { Options: null } or Put { Options: null } or Delete { Options: null }
-            or Increment { Options: null })
+            or Increment { Options: null } or Commit { Options: null } or ReadTogether { Options: null })
             return new BadRequest("The Key and Options of a command must not be null.");
         if (this is Put { Condition: not null, Value: null })
             return new BadRequest("The Value of a Put must not be null. Use Delete to remove a key.");
@@ -52,8 +52,11 @@ public abstract record DynamoCommand(Key Key) : INoSerializationVerificationNeed
             return new BadRequest($"No write condition has the number {(int)condition}.");
         return Timeout < TimeSpan.FromMilliseconds(1) || Timeout > TimeSpan.FromHours(1)
             ? new BadRequest("The timeout must be 1 millisecond to 1 hour.")
-            : null;
+            : ValidateRequest();
     }
+
+    /// <summary>Returns the rejection of a multi-key command's request, otherwise null.</summary>
+    private protected virtual Outcome? ValidateRequest() => null;
 }
 
 /// <summary>A command that reads a key. The outcome is Found, NotFound or a failure.</summary>

@@ -8,7 +8,7 @@ namespace Dynamo.Client;
 
 /// <summary>The response to a <see cref="DynamoCommand"/>.</summary>
 /// <param name="Command">The command: the same object within one process, a copy over Akka.Remote.</param>
-/// <param name="Outcome">The result: Found, NotFound, Stored or a failure.</param>
+/// <param name="Outcome">The result: Found, NotFound, Stored, Committed, KeySnapshot or a failure.</param>
 [JsonConverter(typeof(JsonViewConverter))]
 public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSerializationVerificationNeeded, IJsonView
 {
@@ -20,7 +20,7 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
 
     /// <summary>Whether a write was acknowledged, or failed but may still have reached a replica.</summary>
     public bool MayTakeEffect =>
-        Outcome is Stored or TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
+        Outcome is Stored or Committed or TimedOut { MayTakeEffect: true } or Unavailable { MayTakeEffect: true };
 
     /// <summary>The live versions that a read, or a write with <see cref="PutOptions.ReturnBody"/>, returned.</summary>
     public ImmutableArray<Sibling> Siblings => Outcome switch
@@ -67,6 +67,7 @@ public sealed record DynamoReply(DynamoCommand Command, Outcome Outcome) : INoSe
         Found found => found.Context,
         NotFound notFound => notFound.Context,
         Stored stored => stored.Context,
+        Committed or KeySnapshot => throw new InvalidOperationException("Each key has its own context in the Outcome."),
         _ => throw Failure(),
     };
 

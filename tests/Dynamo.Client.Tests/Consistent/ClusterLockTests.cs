@@ -103,7 +103,7 @@ public sealed class ClusterLockTests(ConsistentCluster shared) : IClassFixture<C
     }
 
     [Fact]
-    public async Task The_shop_does_not_oversell_and_returns_the_items_of_a_rejected_order()
+    public async Task The_shop_does_not_oversell_and_takes_nothing_for_a_rejected_order()
     {
         await using var first = shared.Cluster.Connect("node1");
         await using var second = shared.Cluster.Connect("node2");
@@ -117,7 +117,7 @@ public sealed class ClusterLockTests(ConsistentCluster shared) : IClassFixture<C
             return await Xunit.Record.ExceptionAsync(
                 () => Order.Place(client, $"s{i}", new Stock(client, ConsistentCluster.Type)));
         }));
-        Assert.Equal((3, 5), (errors.Count(static e => e is null), errors.Count(static e => e is SoldOutException)));
+        Assert.Equal((3, 5), (errors.Count(static e => e is null), errors.Count(static e => e is CheckoutException)));
         Assert.Equal((97, 0), (await stock.Left("bread"), await stock.Left("honey")));
         Assert.Null(await stock.Left("eggs"));
     }

@@ -49,6 +49,7 @@ public sealed class RemoteConditionTests : IAsyncLifetime
             var delete = new Delete(key) { Condition = WriteCondition.Unchanged, Context = created.Context };
             Assert.IsType<Stored>((await _cluster.Ask(route, delete)).Outcome);
             Assert.Equal(new ConditionFailed(KeyExists: false), (await _cluster.Ask(route, delete)).Outcome);
+            await AssertTransactions(route, key);
         }
 
         var config = ConfigurationFactory.ParseString($"""
@@ -58,5 +59,26 @@ public sealed class RemoteConditionTests : IAsyncLifetime
         using var system = ActorSystem.Create("leases", config.WithFallback(DynamoLease.DefaultConfig()));
         var lease = LeaseProvider.Get(system).GetLease("sbr", DynamoLease.ConfigPath, "ann");
         Assert.True(await lease.Acquire() && await lease.Release());
+    }
+
+    private async Task AssertTransactions(Route route, Key plain)
+    {
+        var sorted = Key.OfSorted("locks", "b", $"{route}", "1");
+        var read = new ReadTogether(plain, sorted);
+        await Eventually("both keys can be read", async () => (await _cluster.Ask(route, read)).IsSuccess);
+        var value = new Value { Body = "2"u8.ToArray() };
+        var create = new TransactionAction(plain, ActionKind.Put, WriteCondition.Absent, value);
+        var commit = new Commit(create, create with { Key = sorted }) { Token = $"{route}" };
+
+        var reply = await _cluster.Ask(route, commit);
+        Assert.IsType<Committed>(reply.Outcome);
+        Assert.Equal(commit.Token, Assert.IsType<Commit>(reply.Command).Token);
+        Assert.IsType<Committed>((await _cluster.Ask(route, commit)).Outcome);
+        Assert.False(
+            Assert.IsType<Canceled>((await _cluster.Ask(route, commit with { Token = null })).Outcome).IsConflict);
+        Assert.IsType<BadRequest>((await _cluster.Ask(route, new ReadTogether(plain, plain))).Outcome);
+        Assert.IsType<BadRequest>((await _cluster.Ask(route, commit with { Token = "" })).Outcome);
+        var snapshot = Assert.IsType<KeySnapshot>((await _cluster.Ask(route, read)).Outcome);
+        Assert.Equal([value, value], snapshot.Values.Select(static found => ((Found)found).Siblings[0].Value));
     }
 }

@@ -26,6 +26,26 @@ public sealed class ConsistentTypeTests(ConsoleFixture fixture) : BrowserTest(fi
     }
 
     [BrowserFact]
+    public async Task Sorted_buckets_are_browsed_and_edited_under_a_tab_of_their_own()
+    {
+        await using var cluster = await World.Start(1);
+        await cluster.CreateBucketType("shop", new BucketProperties { Consistent = true });
+        var order = new Value { Body = "tea"u8.ToArray() };
+        Assert.IsType<Stored>(
+            await cluster["node1"].WriteIf(Key.OfSorted("shop", "orders", "ann", "1"), order, WriteCondition.Absent));
+        var page = await Open();
+        await page.Go(cluster["node1"].Url, "keys");
+        foreach (var link in (string[])["shop:sorted", "orders", "ann/1"])
+            await page["key-result"].GetByRole(AriaRole.Link, new() { Name = link, Exact = true }).ClickAsync();
+        await Expect(page.Page.Locator(".sibling pre")).ToHaveTextAsync("tea");
+
+        await page["new-text"].FillAsync("milk");
+        await page["put"].ClickAsync();
+        await Expect(page.Page.Locator(".sibling pre")).ToHaveTextAsync("milk");
+        Assert.Empty(page.Errors);
+    }
+
+    [BrowserFact]
     public async Task Keys_are_created_replaced_and_deleted_by_compare_and_set()
     {
         await using var cluster = await World.Start();

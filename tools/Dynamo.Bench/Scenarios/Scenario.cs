@@ -64,6 +64,13 @@ internal sealed record Scenario(
             SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
         },
         new(
+            "transactions", false, "two-key transfers, ten hot accounts and range reads, beside three etcd members",
+            TransactionsScenario.Round)
+        {
+            SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
+            Schedule = Schedule.SingleRound,
+        },
+        new(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
             WatchScenario.Round),
         new(
@@ -72,6 +79,14 @@ internal sealed record Scenario(
         {
             ComparesBuilds = true,
             RequiresOtherBuild = true,
+        },
+        new(
+            "compare-cas", false, "compare-and-set, alternating between this build and each --beside build",
+            CompareCasScenario.Round)
+        {
+            ComparesBuilds = true,
+            RequiresOtherBuild = true,
+            Schedule = Schedule.SingleRound,
         },
         new(
             "peers", false, "throughput, p99 and bytes written, with and without TLS, beside etcd, MongoDB and Valkey",
@@ -157,6 +172,7 @@ internal sealed record Scenario(
         .. from region in LinkedScenario.Places
            select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), Sample.OpsPerSecond),
         .. ConsistentScenario.Comparisons,
+        .. TransactionsScenario.Comparisons,
         .. WatchScenario.Comparisons,
     ];
 
