@@ -137,6 +137,8 @@ internal static class CommandLine
         root.Subcommands.Add(BackupCommand.Create(session));
         root.Subcommands.Add(RestoreCommand.Create(session));
         root.Subcommands.Add(SalvageCommand.Create(session));
+        root.Subcommands.Add(EncryptionCommands.Encrypt(session));
+        root.Subcommands.Add(EncryptionCommands.Decrypt(session));
         root.Subcommands.Add(CompactCommand.Create(session));
         root.Subcommands.Add(CopyCommand.Create(session));
         root.Subcommands.Add(DoctorCommand.Create(session));

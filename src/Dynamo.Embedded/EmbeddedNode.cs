@@ -113,7 +113,7 @@ internal sealed class EmbeddedNode : IDisposable
 
     public void Deliver(NodeId from, Message message)
     {
-        if (message is SummaryGet or SummaryGetReply) Summaries.OnMessage(from, message);
+        if (message is SummaryGet or SummaryGetReply or EncryptionGet or EncryptionGetReply) Summaries.OnMessage(from, message);
         else Post(now => _node.OnMessage(from, message, now, _effects));
     }
 

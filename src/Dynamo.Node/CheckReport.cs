@@ -35,10 +35,28 @@ internal static class CheckReport
         token_file_warnings = config.TokenFileWarnings.Select(static warning => warning.Message),
         certificates = Certificates(config)
             .Select(static c => new { listener = c.Listener, subject = c.Subject, not_after = c.NotAfter.UtcDateTime }),
-        sqlite_error = SqliteLibrary.Error,
+        sqlite_error = SqliteLibrary.Error ?? (config.Storage?.EncryptionKeyFile is null ? null : CipherLibrary.Error),
+        encryption = config.Storage is { } storage ? EncryptionOf(storage) : null,
         others = config.Node.Endpoints.Where(e => e.Key != config.Node.Self)
             .Select(static e => new { name = e.Key.Name, address = $"{e.Value.Host}:{e.Value.Port}" }),
     });
+
+    private static object EncryptionOf(SqliteOptions storage)
+    {
+        try
+        {
+            return new
+            {
+                key_file = storage.EncryptionKeyFile,
+                newest_key_id = OperatorKeys.Read(storage.EncryptionKeyFile)?.Newest.Id,
+                store_key_id = StoreEncryption.Check(storage.Folder, storage.EncryptionKeyFile),
+            };
+        }
+        catch (StorageOpenException fault)
+        {
+            return new { error = fault.Message };
+        }
+    }
 
     private static bool HasToken(NodeConfig config) =>
         config.HttpToken is not null || config.HttpTokenFile.Length > 0 || config.HttpTokens.Length > 0;

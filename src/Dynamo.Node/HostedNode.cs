@@ -110,10 +110,10 @@ public sealed class HostedNode : IAsyncDisposable
     private async Task Start()
     {
         await _storage.Open().ConfigureAwait(false);
-        _restoreSource = _config.Storage is null ? null : RestoredFolder.Open(_config.Storage.Folder);
+        _restoreSource = _storage.OpenRestored();
         _backupJob = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
-        foreach (var logged in _storage.Events) Actors.Say(logged);
+        _storage.LogTo(logged => Actors.Say(logged));
         var port = new NodePort(Actors, _backupJob);
         var options = new HttpOptions
         {

@@ -66,6 +66,7 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
         {
             Store = StoreInfo.Of(store) with { IsRefilling = NodeData.IsRefilling(view, store) },
             DiskFree = DiskSpace.FreeFor(store),
+            EncryptionKeyId = (store as SqliteEngine)?.EncryptionKeyId,
             Refused = node.Refused,
             Absence = view.Rings?.Absence ?? "",
             ClockDoubt = view.Clock.Doubt,

@@ -11,7 +11,9 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
 {
     private const string Runtime = "akka";
 
+    private readonly List<NodeEvent> _heldEvents = [];
     private volatile IStorageEngine? _engine;
+    private Action<NodeEvent>? _log;
 
     /// <summary>The open engine.</summary>
     public IStorageEngine Engine => _engine!;
@@ -19,20 +21,35 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
     /// <summary>Completes with an error message if the node must stop because it can never write again.</summary>
     public Task<string> Lost { get; private set; } = new TaskCompletionSource<string>().Task;
 
-    /// <summary>Events to log once the node's actors have started.</summary>
-    public List<NodeEvent> Events { get; } = [];
+    private SqliteOptions? Options => config.Storage is null ? null : config.Storage with { EncryptionLog = ReportEncryption };
+
+    /// <summary>Logs the events that occurred before the node's actors had started, and all later ones.</summary>
+    public void LogTo(Action<NodeEvent> log)
+    {
+        lock (_heldEvents)
+        {
+            _heldEvents.ForEach(log);
+            _heldEvents.Clear();
+            _log = log;
+        }
+    }
+
+    /// <summary>Opens the backup that 'dynamo restore' put in the data directory; null if there is none.</summary>
+    /// <exception cref="StorageOpenException">It cannot be opened.</exception>
+    public SqliteEngine? OpenRestored() => Options is { } options ? RestoredFolder.Open(options) : null;
 
     /// <summary>Claims the data directory and opens the engine.</summary>
     /// <exception cref="StorageOpenException">The directory or the engine's database cannot be used.</exception>
     public async Task Open()
     {
-        if (config.Storage is not { } storage)
+        if (Options is not { } storage)
         {
             WarnOfIgnoredStore();
             _engine = new MemoryEngine();
             return;
         }
 
+        StoreEncryption.Check(storage.Folder, storage.EncryptionKeyFile);
         DataFolder.Claim(storage.Folder, Runtime, config.Node.Self, config.Node.Founding);
         if (config.Persistence.IsSelected)
         {
@@ -46,7 +63,7 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
                     await PersistenceStartup.ConvertToSqlite(OptionsFor(storage)).ConfigureAwait(false));
             _engine = SqliteEngine.Open(storage);
             if (_engine is SqliteEngine { RecoverySummary: { } summary })
-                Events.Add(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", config.Node.Self)));
+                Log(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", config.Node.Self)));
         }
 
         await FormerJournal.MoveInto(storage.Folder, Engine).ConfigureAwait(false);
@@ -57,7 +74,7 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
     public async Task Erase()
     {
         Engine.Dispose();
-        if (config.Storage is not { } storage)
+        if (Options is not { } storage)
         {
             _engine = new MemoryEngine();
         }
@@ -113,6 +130,18 @@ internal sealed class NodeStorage(NodeConfig config) : IDisposable
     }
 
     private void Report(EventLevel level, string message) =>
-        Events.Add(
-            new NodeEvent(level, EventNames.StoreEngineChanged, "dynamo.store", message, ("node", config.Node.Self)));
+        Log(new NodeEvent(level, EventNames.StoreEngineChanged, "dynamo.store", message, ("node", config.Node.Self)));
+
+    private void ReportEncryption(EncryptionEvent change) => Log(new NodeEvent(
+        change.IsWarning ? EventLevel.Warning : EventLevel.Info, EventNames.StoreEncryption, "dynamo.store",
+        change.Message, ("node", config.Node.Self)));
+
+    private void Log(NodeEvent nodeEvent)
+    {
+        lock (_heldEvents)
+        {
+            if (_log is null) _heldEvents.Add(nodeEvent);
+            else _log(nodeEvent);
+        }
+    }
 }

@@ -145,14 +145,16 @@ internal sealed class AkkaPersistenceEngine : IStorageEngine
 
     /// <summary>Writes a point-in-time copy in the SQLite engine's format, while writes continue.</summary>
     /// <exception cref="StoreFailedException">The copy cannot be written, or a write failed meanwhile.</exception>
-    public SqliteExport Export(CancellationToken cancel) =>
-        SqliteExport.Write(_options.Folder, Memory, _queue, _journal.Header.Openings, cancel);
+    public SqliteExport Export(CancellationToken cancel) => Export(key: null, cancel);
+
+    private SqliteExport Export(DataKey? key, CancellationToken cancel) =>
+        SqliteExport.Write(_options.Folder, Memory, _queue, _journal.Header.Openings, key, cancel);
 
     /// <summary>Writes a copy that may replace this store, which must not be written meanwhile.</summary>
     /// <inheritdoc cref="SqliteExport.Verify" path="/exception"/>
-    public SqliteExport ExportVerified()
+    public SqliteExport ExportVerified(DataKey? key = null)
     {
-        var export = Export(CancellationToken.None);
+        var export = Export(key, CancellationToken.None);
         try
         {
             export.Verify(Memory);

@@ -79,13 +79,15 @@ internal static class PersistenceStartup
             using (var engine = await Open(options).ConfigureAwait(false))
             {
                 records = engine.Counts().Records;
-                using var export = engine.ExportVerified();
+                var key = OperatorKeys.Read(options.Storage.EncryptionKeyFile) is { } keys ? DataKey.Generate(keys) : null;
+                using var export = engine.ExportVerified(key);
                 var path = Path.Combine(options.Folder, SqliteEngine.FileName);
                 EngineMarker.DeleteLogs(path);
 
                 // Otherwise a node that later lost its directory would resume from this outdated journal.
                 await engine.SetAttached(false).ConfigureAwait(false);
-                File.Move(export.Database, path, overwrite: true);
+                if (key is null) File.Move(export.Database, path, overwrite: true);
+                else new EncryptedFiles(path).Encrypt(key, target => File.Move(export.Database, target));
 
                 // Until the rename is durable, a power failure can bring back the marker, which needs the journal.
                 DiskSync.Directory(options.Folder);

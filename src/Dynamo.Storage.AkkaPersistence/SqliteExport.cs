@@ -8,31 +8,38 @@ internal sealed class SqliteExport : IStoreExport
 {
     private const string Prefix = "export-";
 
-    private SqliteExport(string folder) => Folder = folder;
+    private readonly DataKey? _key;
+
+    private SqliteExport(string folder, DataKey? key = null)
+    {
+        Folder = folder;
+        _key = key;
+    }
 
     public string Folder { get; }
 
-    public string Database => Path.Combine(Folder, SqliteEngine.FileName);
+    public string Database => Options.Database;
 
     // Without a redo log, the database file holds everything once it is checkpointed. Verify syncs it.
     private SqliteOptions Options =>
-        new() { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0, RedoLogBytes = 0 };
+        new() { Folder = Folder, Sync = SyncMode.Process, RowCacheBytes = 0, RedoLogBytes = 0, DataKey = _key };
 
     /// <summary>Writes a point-in-time copy of the durable state while writes continue.</summary>
     /// <remarks>
-    /// The scan is not atomic, so the writes that arrive during it are applied to the copy as well.
+    /// The scan is not atomic, so the writes that arrive during it are applied to the copy as well. The copy is
+    /// encrypted if there is a key.
     /// </remarks>
     /// <exception cref="StoreFailedException">The copy cannot be written, or a write failed meanwhile.</exception>
     public static SqliteExport Write(
-        string data, MemoryEngine memory, WriteQueue queue, ulong openings, CancellationToken cancel)
+        string data, MemoryEngine memory, WriteQueue queue, ulong openings, DataKey? key, CancellationToken cancel)
     {
-        var export = new SqliteExport(Path.Combine(data, $"{Prefix}{Guid.NewGuid():N}"));
+        var export = new SqliteExport(Path.Combine(data, $"{Prefix}{Guid.NewGuid():N}"), key);
         try
         {
             export.Fill(memory, queue, cancel);
             using (var copy = new Connection(export.Database, export.Options, readOnly: false))
                 copy.Execute($"UPDATE tally SET opened = {openings}");
-            FinishedDatabase.Checkpoint(export.Database);
+            FinishedDatabase.Checkpoint(export.Database, key);
             return export;
         }
         catch (Exception fault)
@@ -58,7 +65,7 @@ internal sealed class SqliteExport : IStoreExport
         }
 
         // Opening the copy was a write, too.
-        FinishedDatabase.VerifyAndSync(Database);
+        FinishedDatabase.VerifyAndSync(Database, _key);
     }
 
     /// <summary>Deletes the exports that a killed process left in a data directory.</summary>

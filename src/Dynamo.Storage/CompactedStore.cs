@@ -10,21 +10,29 @@ namespace Dynamo.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class CompactedStore
 {
+    internal const string DraftSuffix = ".compact";
+
     /// <summary>Compacts the store of a folder that no process has open.</summary>
     /// <returns>The bytes of the database before and after.</returns>
     /// <exception cref="StorageOpenException">Compaction failed; the store is unchanged.</exception>
-    public static (long Before, long After) Write(string folder)
+    public static (long Before, long After) Write(string folder) => Write(folder, null);
+
+    /// <summary>Compacts a store that may be encrypted. The key file is null for none.</summary>
+    /// <inheritdoc cref="Write(string)"/>
+    internal static (long Before, long After) Write(string folder, string? keyFile)
     {
-        var path = Path.Combine(folder, SqliteEngine.FileName);
-        if (!File.Exists(path)) throw new StorageOpenException($"The folder {folder} holds no store.");
+        var files = EncryptedFiles.In(folder);
+        if (!File.Exists(files.Path)) throw new StorageOpenException($"The folder {folder} holds no store.");
         EngineMarker.ThrowIfPresent(folder);
         using var held = FolderLock.Take(folder);
-        var draft = path + ".compact";
+        var key = files.Unlock(OperatorKeys.Read(keyFile));
+        var path = files.DatabaseFor(key);
+        var draft = files.Path + DraftSuffix;
         try
         {
             File.Delete(draft);
             PrivateFiles.TryCreateEmpty(draft);
-            Copy(path, draft);
+            Copy(path, draft, key);
             var before = new FileInfo(path).Length;
             File.Move(draft, path, overwrite: true);
             DiskSync.Directory(folder);
@@ -44,22 +52,23 @@ public static class CompactedStore
         }
     }
 
-    private static void Copy(string path, string draft)
+    private static void Copy(string path, string draft, DataKey? key)
     {
-        using (var store = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false))
+        using (var store = Connection.Open(path, key, readOnly: false))
         {
             Schema.CheckOwner(store, path);
             // Checkpoint and delete the log, which would otherwise be applied to the copy.
             store.Execute("PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
-            var needed = (store.Number("PRAGMA page_count") - store.Number("PRAGMA freelist_count")) * store.Number("PRAGMA page_size");
+            var needed = store.UsedBytes();
             if (DiskSpace.Free(Path.GetDirectoryName(path)!) is { } free && free < needed)
                 throw new StorageOpenException(
                     $"There is no room to compact {path}: it needs {needed >> 20} MiB of temporary space, and the disk has {free >> 20} MiB left.");
+            // The copy inherits the key, and the check below opens it with that key.
             using var copy = new Statement(store.Handle, "VACUUM INTO ?1");
             copy.Bind(1, draft).Run();
         }
 
         if (File.Exists(path + "-wal")) throw new StorageOpenException($"{path} is open in another program.");
-        FinishedDatabase.VerifyAndSync(draft);
+        FinishedDatabase.VerifyAndSync(draft, key);
     }
 }

@@ -11,20 +11,20 @@ internal static class FinishedDatabase
 {
     /// <summary>Moves all commits into the database file, and removes the write-ahead log.</summary>
     /// <exception cref="IOException">The file does not contain all commits.</exception>
-    public static void Checkpoint(string path)
+    public static void Checkpoint(string path, DataKey? key = null)
     {
         // The first column is 1 if another connection prevented the checkpoint.
-        if (Use(path, static database => database.Number("PRAGMA wal_checkpoint(TRUNCATE)")) != 0
+        if (Use(path, key, static database => database.Number("PRAGMA wal_checkpoint(TRUNCATE)")) != 0
             || new FileInfo(path + "-wal") is { Exists: true, Length: > 0 })
             throw new IOException($"{path} is incomplete: its write-ahead log could not be checkpointed.");
     }
 
     /// <summary>Checks that the file is a complete and intact database by itself, and syncs it and its directory.</summary>
     /// <exception cref="IOException">It is incomplete or damaged, or cannot be synced.</exception>
-    public static void VerifyAndSync(string path)
+    public static void VerifyAndSync(string path, DataKey? key = null)
     {
-        Checkpoint(path);
-        var result = Use(path, static database =>
+        Checkpoint(path, key);
+        var result = Use(path, key, static database =>
         {
             using var check = new Statement(database.Handle, "PRAGMA quick_check(1)");
             return check.Step() ? check.Text(0) : "no result";
@@ -34,12 +34,11 @@ internal static class FinishedDatabase
         DiskSync.ParentOf(path);
     }
 
-    private static T Use<T>(string path, Func<Connection, T> query)
+    private static T Use<T>(string path, DataKey? key, Func<Connection, T> query)
     {
         try
         {
-            using var database =
-                new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);
+            using var database = Connection.Open(path, key, readOnly: false);
             return query(database);
         }
         catch (SqliteFailure fault)

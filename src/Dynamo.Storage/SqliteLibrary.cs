@@ -6,10 +6,14 @@ namespace Dynamo.Storage;
 /// <summary>The bundled native SQLite library, which is loaded on first use.</summary>
 internal static class SqliteLibrary
 {
-    // The highest symbol version that libe_sqlite3.so of SQLitePCLRaw.bundle_e_sqlite3 refers to.
+    // The highest symbol version that libe_sqlite3.so and libsqlite3mc.so refer to.
     private const string MinGlibc = "2.34";
 
-    private static readonly Lazy<string?> LoadError = new(TryLoad);
+    private static readonly Lazy<string?> LoadError = new(() => TryLoad("e_sqlite3", static () =>
+    {
+        Batteries_V2.Init();
+        _ = raw.sqlite3_libversion_number();
+    }));
 
     /// <summary>The reason why the library cannot be loaded, with the remedy; null if it can.</summary>
     public static string? Error => LoadError.Value;
@@ -21,18 +25,18 @@ internal static class SqliteLibrary
         if (Error is { } error) throw new StorageOpenException(error);
     }
 
-    private static string? TryLoad()
+    /// <summary>Makes the first call into a bundled library. Returns the reason why that failed, or null.</summary>
+    public static string? TryLoad(string name, Action load)
     {
         try
         {
-            Batteries_V2.Init();
-            _ = raw.sqlite3_libversion_number();
+            load();
             return null;
         }
         catch (Exception fault) when (fault.GetBaseException()
             is DllNotFoundException or EntryPointNotFoundException or BadImageFormatException)
         {
-            return $"The bundled SQLite library (e_sqlite3) cannot be loaded: {Reason(fault.GetBaseException())}. "
+            return $"The bundled SQLite library ({name}) cannot be loaded: {Reason(fault.GetBaseException())}. "
                 + (GlibcVersion() is { } glibc
                     ? $"It requires glibc {MinGlibc} or later, and this system has {glibc}. On an older system, "
                         + "upgrade (Debian 12, Ubuntu 22.04, RHEL 9 or later) or run Dynamo in a container; "

@@ -203,7 +203,10 @@ public sealed class NodeTelemetry : IDisposable
         reading.Certificates.IsEmpty
             ? null
             : new Instant(reading.Certificates.Min(static c => c.NotAfter.ToUnixTimeMilliseconds()) * 1000),
-        _traffic.Read());
+        _traffic.Read())
+    {
+        EncryptionKeyId = reading.Store.EncryptionKeyId ?? "",
+    };
 
     /// <summary>Ends open activities and unregisters from the meter. Call before disposing the store.</summary>
     public void Dispose()

@@ -11,7 +11,7 @@ namespace Dynamo.Telemetry;
 /// <param name="send">Sends a message to another node; called from any thread.</param>
 internal sealed class SummaryCollector(NodeId self, Func<NodeSummary?> summarize, Action<NodeId, Message> send)
 {
-    private readonly ConcurrentDictionary<(NodeId, RequestId), TaskCompletionSource<NodeSummary>> _pending = new();
+    private readonly ConcurrentDictionary<(NodeId, RequestId), TaskCompletionSource<Message>> _pending = new();
     private ulong _lastId;
 
     /// <summary>Returns a result for every node in the view.</summary>
@@ -26,15 +26,17 @@ internal sealed class SummaryCollector(NodeId self, Func<NodeSummary?> summarize
     /// <summary>Handles a message for <see cref="MessageRoom.Telemetry"/> without blocking.</summary>
     public void OnMessage(NodeId from, Message message)
     {
-        if (message is SummaryGetReply reply && _pending.TryGetValue((from, reply.Id), out var waiting))
-            waiting.TrySetResult(reply.Summary);
+        var answered = (message as SummaryGetReply)?.Id ?? (message as EncryptionGetReply)?.Id;
+        if (answered is { } id && _pending.TryGetValue((from, id), out var waiting)) waiting.TrySetResult(message);
         // Summarizing reads file sizes, which must not delay the thread that delivers messages.
-        if (message is SummaryGet request) _ = Task.Run(() => Respond(from, request.Id));
+        if (message is SummaryGet or EncryptionGet) _ = Task.Run(() => Respond(from, message));
     }
 
-    private void Respond(NodeId to, RequestId id)
+    private void Respond(NodeId to, Message request)
     {
-        if (summarize() is { } summary) send(to, new SummaryGetReply(id, summary));
+        if (summarize() is not { } summary) return;
+        if (request is SummaryGet get) send(to, new SummaryGetReply(get.Id, summary with { EncryptionKeyId = null }));
+        if (request is EncryptionGet encryption) send(to, new EncryptionGetReply(encryption.Id, summary.EncryptionKeyId ?? ""));
     }
 
     private async Task<SummaryResult> Query(NodeId node, ClusterView view, CancellationToken deadline)
@@ -44,16 +46,29 @@ internal sealed class SummaryCollector(NodeId self, Func<NodeSummary?> summarize
         if (!view.IsReachable(node)) return new(node, SummaryState.Unreachable);
         if (view.SpokenLevel < SummaryGet.Level) return new(node, SummaryState.Unsupported);
 
+        var encryption = view.SpokenLevel < EncryptionGet.Level
+            ? Task.FromResult<Message?>(null)
+            : Request(node, static id => new EncryptionGet(id), deadline);
+        var response = await Request(node, static id => new SummaryGet(id), deadline).ConfigureAwait(false);
+        var keyId = (await encryption.ConfigureAwait(false) as EncryptionGetReply)?.KeyId;
+        return response is SummaryGetReply reply
+            ? new(node, SummaryState.Ok, reply.Summary with { EncryptionKeyId = keyId })
+            : new(node, SummaryState.NoResponse);
+    }
+
+    // Returns null if no response arrives before the deadline.
+    private async Task<Message?> Request(NodeId node, Func<RequestId, Message> create, CancellationToken deadline)
+    {
         var id = new RequestId(Interlocked.Increment(ref _lastId));
         var response = _pending[(node, id)] = new(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
-            send(node, new SummaryGet(id));
-            return new(node, SummaryState.Ok, await response.Task.WaitAsync(deadline).ConfigureAwait(false));
+            send(node, create(id));
+            return await response.Task.WaitAsync(deadline).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
-            return new(node, SummaryState.NoResponse);
+            return null;
         }
         finally
         {

@@ -73,6 +73,23 @@ public sealed class TelemetryTests
         Assert.Equal([SummaryState.Ok, SummaryState.Unsupported], results.Select(static result => result.State));
     }
 
+    [Theory]
+    [InlineData(EncryptionGet.Level, "")]
+    [InlineData(EncryptionGet.Level - 1, null)]
+    public async Task A_summary_has_the_encryption_state_once_every_member_can_report_it(int level, string? keyId)
+    {
+        await using var cluster = LoopbackCluster.Of(2);
+        await cluster.Start(1);
+        cluster.Settings = cluster.Settings with { FormatLevel = level };
+        await cluster.Start(2);
+        await cluster.UntilRunningNodesAreConnected();
+        await Eventually("the level is negotiated", () => cluster[1].View.SpokenLevel >= level);
+
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var results = await cluster[1].Summaries.Collect(cluster[1].View, deadline.Token);
+        Assert.Equal(["", keyId], results.Select(static result => result.Summary!.EncryptionKeyId));
+    }
+
     [Fact]
     public async Task Events_reach_akkas_log_with_their_names_and_fields()
     {

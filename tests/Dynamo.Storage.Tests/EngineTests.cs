@@ -45,3 +45,30 @@ public sealed class BufferedEngineTests : EngineContract
 
     protected override IStorageEngine Open() => SqliteEngine.Open(_folder.Options with { Buffer = new BufferLimits() });
 }
+
+public sealed class EncryptedEngineTests : EngineContract
+{
+    private readonly TempFolder _folder = new(isEncrypted: true);
+
+    public override void Dispose()
+    {
+        base.Dispose();
+        _folder.Dispose();
+    }
+
+    // Without the row cache, every read decrypts.
+    protected override IStorageEngine Open() => SqliteEngine.Open(_folder.Options with { RowCacheBytes = 0 });
+}
+
+public sealed class EncryptedBufferedEngineTests : EngineContract
+{
+    private readonly TempFolder _folder = new(isEncrypted: true);
+
+    public override void Dispose()
+    {
+        base.Dispose();
+        _folder.Dispose();
+    }
+
+    protected override IStorageEngine Open() => SqliteEngine.Open(_folder.Options with { Buffer = new BufferLimits() });
+}

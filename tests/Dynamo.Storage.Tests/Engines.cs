@@ -64,13 +64,21 @@ internal static class Engines
 }
 
 /// <summary>A temporary directory that is deleted on disposal.</summary>
-internal sealed class TempFolder : IDisposable
+/// <param name="isEncrypted">Whether its store is encrypted, with <see cref="KeyFile.SharedDataKey"/>.</param>
+internal sealed class TempFolder(bool isEncrypted = false) : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("dynamo-storage-").FullName;
 
-    public string Database => System.IO.Path.Combine(Path, SqliteEngine.FileName);
+    public string Database => Options.Database;
 
-    public SqliteOptions Options => new() { Folder = Path };
+    public SqliteOptions Options => new() { Folder = Path, DataKey = isEncrypted ? KeyFile.SharedDataKey : null };
+
+    /// <summary>Salvages the store, keeping all rows unless specified otherwise.</summary>
+    public SalvageReport? Salvage(bool keepsAll = true)
+    {
+        using var keys = isEncrypted ? new KeyFile(KeyFile.Shared) : null;
+        return StoreSalvage.Run(Path, keepsAll, keys?.Path);
+    }
 
     /// <summary>Copies the files of an open store, as a crash would leave them. Its writer must be paused.</summary>
     /// <remarks>The database comes first, so the write-ahead log has every page of a concurrent checkpoint.</remarks>
@@ -88,7 +96,7 @@ internal sealed class TempFolder : IDisposable
     /// <summary>Returns the files that a crash would leave once the engine's queued writes have completed.</summary>
     public TempFolder AfterCrashOf(SqliteEngine engine)
     {
-        var (crashed, copied) = (new TempFolder(), new TaskCompletionSource());
+        var (crashed, copied) = (new TempFolder(isEncrypted), new TaskCompletionSource());
         engine.Enqueue([], _ =>
         {
             CopyStoreTo(crashed);
@@ -117,10 +125,10 @@ internal sealed class TransactionGate
     private readonly object _lock = new();
     private int _outstanding;
     private bool _isWaiting, _permit, _open;
-    private Action<SQLitePCL.sqlite3>? _fault;
+    private Action<SqliteHandle>? _fault;
 
     /// <summary>For <see cref="SqliteOptions.BeforeTransaction"/>.</summary>
-    public void Pass(SQLitePCL.sqlite3 connection)
+    public void Pass(SqliteHandle connection)
     {
         lock (_lock)
         {
@@ -137,14 +145,14 @@ internal sealed class TransactionGate
     }
 
     /// <summary>Makes the transaction fail before it begins.</summary>
-    public static void FullDisk(SQLitePCL.sqlite3 connection) =>
+    public static void FullDisk(SqliteHandle connection) =>
         throw new SqliteFailure(SQLitePCL.raw.SQLITE_FULL, "planted");
 
     /// <summary>Makes the transaction fail at commit, after all its statements have run.</summary>
-    public static void FailCommit(SQLitePCL.sqlite3 connection)
+    public static void FailCommit(SqliteHandle connection)
     {
         var shouldFail = true;
-        SQLitePCL.raw.sqlite3_commit_hook(connection, _ =>
+        SQLitePCL.raw.sqlite3_commit_hook(((PlainHandle)connection).Raw, _ =>
         {
             var result = shouldFail ? 1 : 0;
             shouldFail = false;
@@ -175,7 +183,7 @@ internal sealed class TransactionGate
     }
 
     /// <summary>Lets one transaction run, optionally with a fault, and waits until its writes complete.</summary>
-    public void Step(Action<SQLitePCL.sqlite3>? fault = null)
+    public void Step(Action<SqliteHandle>? fault = null)
     {
         lock (_lock)
         {

@@ -5,13 +5,24 @@ using static Dynamo.Storage.Tests.Samples;
 namespace Dynamo.Storage.Tests;
 
 /// <summary>Damage to the logs of a crashed store: what is detected, and what a salvage keeps.</summary>
-public sealed class LogDamageTests : IDisposable
+public class LogDamageTests : IDisposable
 {
-    private readonly TempFolder _folder = new();
+    private readonly TempFolder _folder;
     private readonly SqliteEngine _engine;
     private TempFolder? _crashed;
 
-    public LogDamageTests() => _engine = SqliteEngine.Open(_folder.Options with { FlushAfterIdle = TimeSpan.FromDays(1) });
+    public LogDamageTests()
+        : this(isEncrypted: false)
+    {
+    }
+
+    protected LogDamageTests(bool isEncrypted)
+    {
+        _folder = new TempFolder(isEncrypted);
+        _engine = SqliteEngine.Open(_folder.Options with { FlushAfterIdle = TimeSpan.FromDays(1) });
+    }
+
+    private string Name => Path.GetFileName(_folder.Database);
 
     private TempFolder Crashed => _crashed ??= _folder.AfterCrashOf(_engine);
 
@@ -22,6 +33,7 @@ public sealed class LogDamageTests : IDisposable
         _engine.Dispose();
         _crashed?.Dispose();
         _folder.Dispose();
+        GC.SuppressFinalize(this);
     }
 
     [Theory]
@@ -37,9 +49,9 @@ public sealed class LogDamageTests : IDisposable
         _engine.Store(isRemoval ? Remove(KeyOf(0)) : Put(KeyOf(0), Stored(3, large)));
         if (isFormat4) ConvertToFormat4();
         File.Delete(WatermarkFile.PathOf(Crashed.Database));
-        FileDamage.FlipBit(Log, "second");
+        FlipLogged("second");
 
-        AssertRejected("its redo log store.db-redo0 is corrupt at byte");
+        AssertRejected($"its redo log {Name}-redo0 is corrupt at byte");
 
         using var salvaged = Salvage(out _);
         Assert.Equal(isRemoval ? null : large, TextOf(salvaged.Read(P0, KeyOf(0))));
@@ -55,7 +67,7 @@ public sealed class LogDamageTests : IDisposable
         for (var i = 0; i < 60; i++) _engine.Store(Put(KeyOf(i), Stored(1, $"value {i}")));
         var used = FileDamage.UsedLength(Log);
         if (damage == "last block zeroed") FileDamage.ZeroBlock(Log, used - 1);
-        else if (damage == "last frame flipped") FileDamage.FlipBit(Log, "value 59");
+        else if (damage == "last frame flipped") FlipLogged("value 59");
         else FileDamage.Truncate(Log, damage == "emptied" ? 0 : used / 2);
 
         AssertRejected("has lost acknowledged writes");
@@ -71,7 +83,7 @@ public sealed class LogDamageTests : IDisposable
         AssertRejected("it lacks its last 2 commits");
 
         using var salvaged = Salvage(out var report);
-        Assert.Equal(["store.db-wal has lost the last 2 commits."], report.Lost);
+        Assert.Equal([$"{Name}-wal has lost the last 2 commits."], report.Lost);
         Assert.Equal(["logged", null], Texts(salvaged, 2));
     }
 
@@ -79,10 +91,12 @@ public sealed class LogDamageTests : IDisposable
     public void A_salvage_prefers_checkpointed_pages_to_the_start_of_a_damaged_write_ahead_log()
     {
         using var reader = new Connection(_folder.Database, _folder.Options, readOnly: false);
-        for (var i = 0; i < 3; i++) _engine.Store(Remove(KeyOf(9)), Put(KeyOf(i), Stored(1, $"value {i}")));
+        _engine.Store(Remove(KeyOf(9)), Put(KeyOf(0), Stored(1, "value 0")));
+        var secondCommit = (int)new FileInfo(_folder.Database + "-wal").Length;
+        for (var i = 1; i < 3; i++) _engine.Store(Remove(KeyOf(9)), Put(KeyOf(i), Stored(1, $"value {i}")));
         reader.Execute("PRAGMA wal_checkpoint(PASSIVE)");
         var wal = Crashed.Database + "-wal";
-        FileDamage.FlipBit(wal, File.ReadAllBytes(wal).AsSpan().IndexOf("value 1"u8), bit: 0);
+        FileDamage.FlipBit(wal, secondCommit + 100, bit: 0);
         File.Delete(WatermarkFile.PathOf(Crashed.Database));
 
         AssertRejected("it lacks its last 2 commits");
@@ -99,7 +113,7 @@ public sealed class LogDamageTests : IDisposable
 
         AssertRejected("the file is empty");
 
-        Assert.Contains("--keep-all", Assert.Throws<StorageOpenException>(() => StoreSalvage.Run(Crashed.Path, false)).Message);
+        Assert.Contains("--keep-all", Assert.Throws<StorageOpenException>(() => Crashed.Salvage(keepsAll: false)).Message);
         using var salvaged = Salvage(out _);
         Assert.Equal(["logged"], Texts(salvaged, 1));
     }
@@ -125,9 +139,9 @@ public sealed class LogDamageTests : IDisposable
         using var before = _folder.AfterCrashOf(_engine);
         _engine.Store(Put(KeyOf(1), Stored(1, "torn")));
         File.Copy(WatermarkFile.PathOf(before.Database), WatermarkFile.PathOf(Crashed.Database), overwrite: true);
-        FileDamage.FlipBit(Log, "torn");
+        FlipLogged("torn");
 
-        Assert.Null(StoreSalvage.Run(Crashed.Path, keepsAll: false));
+        Assert.Null(Crashed.Salvage(keepsAll: false));
 
         using (var recovered = SqliteEngine.Open(Crashed.Options))
         {
@@ -163,15 +177,15 @@ public sealed class LogDamageTests : IDisposable
             new StoreChange.PutCell(VoterIdentity.MetadataName, new byte[16]), new StoreChange.PutCell("other", "kept"u8.ToArray()),
             new StoreChange.PutLease(P0, new GenerationLease(7, 100, IsSealed: true)), Membership.Filled, Put(HintOf(Ann, KeyOf(5), 1)));
         for (var i = 0; i < 3; i++) _engine.Store(Put(KeyOf(i), Stored(1, $"value {i}")));
-        FileDamage.FlipBit(Log, "value 1");
+        FlipLogged("value 1");
         var damaged = File.ReadAllBytes(Log);
 
         using var salvaged = Salvage(out var report);
 
         Assert.Equal(["value 0", null, "value 2"], Texts(salvaged, 3));
-        Assert.StartsWith("store.db-redo0 has lost at least", Assert.Single(report.Lost));
+        Assert.StartsWith($"{Name}-redo0 has lost at least", Assert.Single(report.Lost));
         Assert.Equal((2L, 1L), (report.RecordsKept, report.Hints));
-        Assert.Equal(damaged, File.ReadAllBytes(Path.Combine(report.DamagedFiles, "store.db-redo0")));
+        Assert.Equal(damaged, File.ReadAllBytes(Path.Combine(report.DamagedFiles, $"{Name}-redo0")));
         Assert.Null(salvaged.Cell(VoterIdentity.MetadataName));
         Assert.Null(salvaged.Lease(P0));
         Assert.Null(salvaged.Cell(StoreInfo.RefillCell));
@@ -182,11 +196,11 @@ public sealed class LogDamageTests : IDisposable
     public void An_interrupted_salvage_keeps_the_store_closed_until_it_is_repeated()
     {
         for (var i = 0; i < 2; i++) _engine.Store(Put(KeyOf(i), Stored(1, $"value {i}")));
-        FileDamage.FlipBit(Log, "value 0");
+        FlipLogged("value 0");
         // The state after the originals have been moved away, and before the new database takes their place.
         var ready = Path.Combine(Crashed.Path, "salvage.ready");
-        Directory.Move(StoreSalvage.Run(Crashed.Path, keepsAll: true)!.DamagedFiles, ready);
-        File.Move(Crashed.Database, Path.Combine(Directory.CreateDirectory(Path.Combine(ready, "new")).FullName, "store.db"));
+        Directory.Move(Crashed.Salvage()!.DamagedFiles, ready);
+        File.Move(Crashed.Database, Path.Combine(Directory.CreateDirectory(Path.Combine(ready, "new")).FullName, Name));
 
         AssertRejected("was interrupted");
 
@@ -198,6 +212,24 @@ public sealed class LogDamageTests : IDisposable
         Enumerable.Range(0, keys).Select(i => TextOf(engine.Read(P0, KeyOf(i))));
 
     // A service manager restarts a node that fails, so the first attempt must not remove the evidence.
+    // Damages the logged record that contains a text.
+    private void FlipLogged(string text)
+    {
+        var salt = BitConverter.ToUInt64(File.ReadAllBytes(Log));
+        var offsets = new List<int>();
+        using (var file = new RedoFile(Crashed.Database, 0))
+        {
+            for (var at = 0; RedoFrame.ReadPayload(file, salt, at) is { } payload; at += RedoFrame.HeaderBytes + payload.Length)
+            {
+                foreach (var (_, row, body) in RedoFrame.Decode(payload, Crashed.Options.DataKey?.CipherOf(salt), at)!)
+                    if (row.Body.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) is >= 0 and var within)
+                        offsets.Add(at + body + within);
+            }
+        }
+
+        FileDamage.FlipBit(Log, offsets[^1], bit: 0);
+    }
+
     private void AssertRejected(string reason)
     {
         for (var attempt = 0; attempt < 2; attempt++)
@@ -210,7 +242,7 @@ public sealed class LogDamageTests : IDisposable
 
     private SqliteEngine Salvage(out SalvageReport report)
     {
-        report = StoreSalvage.Run(Crashed.Path, keepsAll: true)!;
+        report = Crashed.Salvage()!;
         Assert.NotNull(report);
         return SqliteEngine.Open(Crashed.Options);
     }
@@ -238,3 +270,6 @@ public sealed class LogDamageTests : IDisposable
             """);
     }
 }
+
+/// <summary>The same damage in an encrypted store.</summary>
+public sealed class EncryptedLogDamageTests() : LogDamageTests(isEncrypted: true);

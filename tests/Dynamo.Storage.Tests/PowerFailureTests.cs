@@ -16,17 +16,19 @@ public sealed class PowerFailureTests
     private const int Keys = 600, Cuts = 12, SectorBytes = 512;
 
     [Theory]
-    [InlineData(1UL)]
-    [InlineData(2UL)]
-    [InlineData(3UL)]
-    public void Acknowledged_writes_survive_and_the_interrupted_one_is_atomic(ulong seed)
+    [InlineData(1UL, false)]
+    [InlineData(2UL, false)]
+    [InlineData(3UL, false)]
+    [InlineData(4UL, true)]
+    [InlineData(5UL, true)]
+    public void Acknowledged_writes_survive_and_the_interrupted_one_is_atomic(ulong seed, bool isEncrypted)
     {
         var random = new Prng(seed);
         var acknowledged = new SortedDictionary<(PartitionId, Key), StoredRecord>();
-        using var folder = new TempFolder();
+        using var folder = new TempFolder(isEncrypted);
         for (var cut = 0; cut < Cuts; cut++)
         {
-            using var disk = new TempFolder();
+            using var disk = new TempFolder(isEncrypted);
             var interrupted = WriteUntilPowerFails(folder, disk, random, acknowledged);
             SqliteEngine.Delete(folder.Path);
             disk.CopyStoreTo(folder);

@@ -8,7 +8,7 @@ namespace Dynamo.Storage.Tests;
 /// <remarks>
 /// The store must match the model or report the damage. With a watermark as old as a power failure can leave it, the
 /// store may also lack writes that are newer than the watermark. SQLite's pages have no checksums, so damage to their
-/// structure may be reported only by the page check of a backup or a salvage.
+/// structure may be reported only by the page check of a backup or a salvage. That does not apply to encrypted pages.
 /// <c>DYNAMO_DAMAGE_SEEDS</c> sets the number of seeds.
 /// </remarks>
 public sealed class RandomDamageTests
@@ -17,19 +17,22 @@ public sealed class RandomDamageTests
 
     private enum Outcome { Whole, LacksRecentWrites, Rejected, ReportedByReads, ReportedByPageCheck }
 
-    [Fact]
-    public void A_damaged_store_matches_the_model_or_reports_the_damage()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_damaged_store_matches_the_model_or_reports_the_damage(bool isEncrypted)
     {
-        var seeds = ulong.TryParse(Environment.GetEnvironmentVariable("DYNAMO_DAMAGE_SEEDS"), out var count) ? count : 8;
+        var seeds = ulong.TryParse(Environment.GetEnvironmentVariable("DYNAMO_DAMAGE_SEEDS"), out var count) ? count
+            : isEncrypted ? 4UL : 8;
         var outcomes = new SortedSet<Outcome>();
         var failures = new List<string>();
         for (var seed = 1UL; seed <= seeds; seed++)
         {
             var random = new Prng(seed);
-            using var history = new History(random);
+            using var history = new History(random, isEncrypted);
             for (var trial = 0; trial < TrialsPerSeed; trial++)
             {
-                using var folder = new TempFolder();
+                using var folder = new TempFolder(isEncrypted);
                 history.Crashed.CopyStoreTo(folder);
                 var isPowerFailure = random.Chance(0.4);
                 if (isPowerFailure) File.WriteAllBytes(WatermarkFile.PathOf(folder.Database), history.OldWatermark);
@@ -75,7 +78,7 @@ public sealed class RandomDamageTests
         }
         catch (StorageOpenException)
         {
-            if (damage.StartsWith("store.db-redo", StringComparison.Ordinal)) CheckSalvage(folder, history);
+            if (damage.Contains("-redo", StringComparison.Ordinal)) CheckSalvage(folder, history);
             return Outcome.Rejected;
         }
 
@@ -97,7 +100,7 @@ public sealed class RandomDamageTests
     // Only logged writes can be lost, so every key must be at least as new as its last direct write.
     private static void CheckSalvage(TempFolder folder, History history)
     {
-        Assert.NotEmpty(StoreSalvage.Run(folder.Path, keepsAll: true)!.Lost);
+        Assert.NotEmpty(folder.Salvage()!.Lost);
         using var engine = Open(folder);
         for (var i = 0; i < Keys; i++)
         {
@@ -124,9 +127,9 @@ public sealed class RandomDamageTests
     /// <summary>The files that a crash leaves after random writes, and the model's state after each write.</summary>
     private sealed class History : IDisposable
     {
-        public History(Prng random)
+        public History(Prng random, bool isEncrypted)
         {
-            using var folder = new TempFolder();
+            using var folder = new TempFolder(isEncrypted);
             var options = folder.Options with { RedoLogBytes = 400 << 10, FlushAfterIdle = TimeSpan.FromDays(1) };
             WritesBeforeOldWatermark = Writes - 1 - random.Below(8);
             // The first writes are checkpointed by a clean stop, so that the database file has rows to damage.

@@ -286,7 +286,7 @@ public sealed class RedoLogTests : IDisposable
     }
 
     private static void CopyDatabase(TempFolder folder, string target) =>
-        DatabaseCopy.Run(folder.Database, target, long.MaxValue, static (_, _) => { }, CancellationToken.None);
+        DatabaseCopy.Run(folder.Database, target, null, long.MaxValue, static (_, _) => { }, CancellationToken.None);
 
     private static void CorruptLog(TempFolder folder, ReadOnlySpan<byte> text)
     {

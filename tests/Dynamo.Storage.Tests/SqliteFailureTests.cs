@@ -110,7 +110,7 @@ public sealed class SqliteFailureTests : IDisposable
     {
         var failures = new Queue<int>(
             [SQLitePCL.raw.SQLITE_IOERR, SQLitePCL.raw.SQLITE_CORRUPT, SQLitePCL.raw.SQLITE_NOMEM]);
-        var connections = new HashSet<SQLitePCL.sqlite3>(ReferenceEqualityComparer.Instance);
+        var connections = new HashSet<SqliteHandle>(ReferenceEqualityComparer.Instance);
         using var engine = SqliteEngine.Open(_folder.Options with
         {
             RetryInterval = TimeSpan.FromDays(1),
@@ -148,9 +148,9 @@ public sealed class SqliteFailureTests : IDisposable
             BeforeTransaction = BeforeTransaction,
         });
 
-        void BeforeTransaction(SQLitePCL.sqlite3 connection)
+        void BeforeTransaction(SqliteHandle connection)
         {
-            if (_pragma.Length > 0) SQLitePCL.raw.sqlite3_exec(connection, _pragma);
+            if (_pragma.Length > 0) connection.Execute(_pragma);
             then?.Invoke();
         }
     }

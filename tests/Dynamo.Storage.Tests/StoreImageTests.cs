@@ -5,16 +5,28 @@ using static Dynamo.Storage.Tests.Samples;
 namespace Dynamo.Storage.Tests;
 
 /// <summary>An image of the database files is consistent even if it is read during writes.</summary>
-public sealed class StoreImageTests : IDisposable
+public class StoreImageTests : IDisposable
 {
     private const int Chunk = 64 << 10, Pairs = 400;
     private static readonly BackupMark Mark = new(Ann, "cluster", 1, new Instant(1));
-    private readonly TempFolder _data = new(), _copy = new();
+    private readonly TempFolder _data, _copy;
+
+    public StoreImageTests()
+        : this(isEncrypted: false)
+    {
+    }
+
+    protected StoreImageTests(bool isEncrypted)
+    {
+        _data = new TempFolder(isEncrypted);
+        _copy = new TempFolder(isEncrypted);
+    }
 
     public void Dispose()
     {
         _data.Dispose();
         _copy.Dispose();
+        GC.SuppressFinalize(this);
     }
 
     [Fact]
@@ -87,7 +99,8 @@ public sealed class StoreImageTests : IDisposable
     private bool Read(Action afterTheFirstChunk)
     {
         foreach (var file in Directory.GetFiles(_copy.Path)) File.Delete(file);
-        using var image = new StoreImage(_data.Database, Mark, "akka");
+        using var image = new StoreImage(_data.Database, Mark, "akka", _data.Options.DataKey);
+        _copy.Options.DataKey?.Wrapped.Write(EncryptedFiles.In(_copy.Path).Path);
         using var store = File.Create(_copy.Database);
         for (var at = 0L; at < image.Bytes; at += Chunk)
         {
@@ -101,7 +114,7 @@ public sealed class StoreImageTests : IDisposable
     // Returns the last write that all rows reflect. Some rows may also reflect the next one.
     private int Check()
     {
-        BackupStore.Finish(_copy.Database, Mark);
+        BackupStore.Finish(_copy.Database, Mark, _copy.Options.DataKey);
         using (var copy = new Connection(_copy.Database, _copy.Options, readOnly: true))
         {
             using var check = new Statement(copy.Handle, "PRAGMA integrity_check");
@@ -123,3 +136,6 @@ public sealed class StoreImageTests : IDisposable
         return all.Min();
     }
 }
+
+/// <summary>The same for an encrypted store, whose checkpoints encrypt each page again.</summary>
+public sealed class EncryptedStoreImageTests() : StoreImageTests(isEncrypted: true);

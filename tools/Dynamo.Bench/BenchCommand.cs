@@ -27,6 +27,7 @@ internal sealed class BenchCommand : RootCommand
 
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
         The peers scenarios, transactions and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
+        The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:
           ./build.sh bench --quick                                one short round, to see that everything runs
@@ -83,7 +84,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string?> _workloads = new("--workloads")
     {
-        Description = $"Comma-separated workloads for compare, or all. Default: {CompareWorkload.Mixed}. "
+        Description = $"Comma-separated workloads for compare and encryption, or all. Default: {CompareWorkload.Mixed}. "
             + $"Available: {string.Join(", ", CompareWorkload.All.Select(static w => w.Name))}.",
         HelpName = "LIST",
     };

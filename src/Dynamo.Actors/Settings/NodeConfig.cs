@@ -156,7 +156,10 @@ public sealed record NodeConfig
         var engine = reader.Choice("dynamo.storage.engine", "sqlite", "buffered", "memory", "akka-persistence");
         var persistence = PersistenceSetting.Read(reader, isSelected: engine == "akka-persistence", errors);
         var memory = engine == "memory";
-        var storage = ReadStorage(reader, isBuffered: engine == "buffered");
+        var storage = ReadStorage(reader, isBuffered: engine == "buffered") with
+        {
+            EncryptionKeyFile = EncryptionSetting.Read(reader, engine, errors),
+        };
         var akka = ReadAkka(reader, self, errors);
         var settings = ReadSettings(reader, errors) with
         {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text.Json;
+using Dynamo.Cli.Commands;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Http;
@@ -13,7 +14,8 @@ namespace Dynamo.Cli.Backup;
 /// <param name="folder">The local directory that holds the backups of all nodes.</param>
 /// <param name="rate">The node's maximum read rate in bytes per second; null for its default.</param>
 /// <param name="force">Whether to back up a node that is still refilling after losing its data.</param>
-internal sealed class BackupDownloader(string folder, long? rate, bool force)
+/// <param name="keyFile">The key file with which the backup of an encrypted store is checked; null for none.</param>
+internal sealed class BackupDownloader(string folder, long? rate, bool force, string? keyFile = null)
 {
     private const string Path = "/admin/backup/image";
 
@@ -48,13 +50,14 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
     {
         using var backup = OnDisk(() => new StagedNodeBackup(folder, name));
         var chunk = ImageWireFormat.ChunkSizeFor(backup.Bytes);
-        var path = $"{Path}?force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
+        var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
         using var response = await node.Open(path, ImageWireFormat.ContentType, OnDisk(() => ChunkHashes(backup, chunk)), cancel);
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var (head, bytes) = (new byte[ImageWireFormat.FrameHeaderBytes], new byte[ImageWireFormat.MaxChunkBytes]);
         // Set by the header frame. HostKind is "akka" or "embedded".
-        (BackupMark Mark, string HostKind, long Bytes)? image = null;
+        (BackupMark Mark, string HostKind, long Bytes, string? WrappedKey)? image = null;
+        DataKey? key = null;
         for (var at = 0L; ;)
         {
             idle.CancelAfter(IdleTimeout);
@@ -68,6 +71,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
             {
                 case ImageWireFormat.Header:
                     image = ImageWireFormat.ReadHeader(content.Span) ?? throw MalformedResponse(name);
+                    key = image.Value.WrappedKey is { } wrapped ? Unwrap(wrapped, name) : null;
                     CheckFreeSpace(image.Value.Bytes - backup.Bytes);
                     break;
                 case ImageWireFormat.Unchanged when image is not null:
@@ -78,7 +82,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
                     at += chunk;
                     break;
                 case ImageWireFormat.End when image is { } whole && at >= whole.Bytes:
-                    var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind));
+                    var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind, key));
                     return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
                     throw MalformedResponse(name);
@@ -87,6 +91,9 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
             if (image?.Bytes is { } totalBytes) progress(Math.Min(at, totalBytes), totalBytes);
         }
     }
+
+    private DataKey Unwrap(string text, NodeId name) => EncryptionCommands.Translating(() =>
+        DataKey.Unwrap(WrappedKey.Parse(text) ?? throw MalformedResponse(name), OperatorKeys.Read(keyFile), "The store"));
 
     private static byte[] ChunkHashes(StagedNodeBackup backup, int chunk)
     {
@@ -116,7 +123,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
         {
             return work();
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException)
         {
             throw new CommandFailure(ExitCode.Failure, fault.Message);
         }
@@ -142,9 +149,10 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force)
 /// <param name="StoreId">The id of the node's store.</param>
 /// <param name="Refilling">Whether the node was still refilling.</param>
 /// <param name="PreviousKeptIn">Where the previous backup was moved to; null if it was overwritten or absent.</param>
+/// <param name="EncryptionKeyId">The id of the key that the backup needs; null if it is not encrypted.</param>
 internal sealed record NodeBackupResult(
     string Node, long Bytes, long BytesSent, long Records, DateTime TakenAt, string? StoreId, bool Refilling,
-    string? PreviousKeptIn);
+    string? PreviousKeptIn, string? EncryptionKeyId);
 
 /// <summary>The <c>cluster.json</c> file of a backup directory, which identifies the cluster.</summary>
 /// <param name="Name">The cluster's name.</param>

@@ -7,8 +7,13 @@ namespace Dynamo.Cli.Backup;
 internal static class BackupMetadata
 {
     /// <summary>Opens the database of a node's backup for reading.</summary>
-    public static ReaderPool Open(string folder) =>
-        new(Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder, IsBackup = true });
+    /// <exception cref="StorageOpenException">It is encrypted, and the key file is null or lacks its key.</exception>
+    public static ReaderPool Open(string folder, string? keyFile)
+    {
+        var key = EncryptedFiles.In(folder).Unlock(OperatorKeys.Read(keyFile));
+        var options = new SqliteOptions { Folder = folder, DataKey = key, IsBackup = true };
+        return new ReaderPool(options.Database, options);
+    }
 
     /// <summary>Returns the ring version that the node had settled on, or null if the backup has none.</summary>
     public static RingVersion? RingVersionOf(ReaderConnection store)

@@ -96,7 +96,7 @@ internal sealed class BackupRotation
         staged.Files.Commit();
         return new NodeBackupResult(
             staged.Node, manifest.Files.Sum(static file => file.Bytes), staged.BytesSent, manifest.Records,
-            manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn);
+            manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn, manifest.EncryptionKeyId);
     }
 
     private string Keep(string node)

@@ -59,8 +59,10 @@ internal sealed class BackupStores : INodeStore, IDisposable
     /// <param name="folders">One directory per node.</param>
     /// <param name="members">The nodes that should have a backup; null if unknown.</param>
     /// <param name="allowStale">Whether to use stale backups for partitions that have no other.</param>
+    /// <param name="keyFile">The key file for encrypted backups; null for none.</param>
     /// <exception cref="CommandFailure">A backup is damaged, or they belong to several clusters.</exception>
-    public static BackupStores Open(IReadOnlyList<string> folders, IEnumerable<string>? members, bool allowStale)
+    public static BackupStores Open(
+        IReadOnlyList<string> folders, IEnumerable<string>? members, bool allowStale, string? keyFile = null)
     {
         var stores = new List<ReaderPool>();
         try
@@ -73,7 +75,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
                     $"The backups in {Path.GetDirectoryName(folders[0])} belong to several clusters. Separate them.");
             }
 
-            stores.AddRange(folders.Select(BackupMetadata.Open));
+            stores.AddRange(folders.Select(folder => BackupMetadata.Open(folder, keyFile)));
             members ??= manifests.Select(static manifest => manifest.Node).Distinct();
             return new BackupStores(stores, manifests, members, allowStale);
         }

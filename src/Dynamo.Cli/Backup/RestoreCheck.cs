@@ -9,12 +9,13 @@ internal static class RestoreCheck
 {
     /// <summary>Describes the loss and its remedy, or returns null if the other members have the data.</summary>
     /// <param name="folder">The backup of one node.</param>
-    public static string? FindLoss(string folder)
+    /// <param name="keyFile">The key file for an encrypted backup; null for none.</param>
+    public static string? FindLoss(string folder, string? keyFile)
     {
         if (!File.Exists(Path.Combine(folder, SqliteEngine.FileName))) return null;
         try
         {
-            using var store = BackupMetadata.Open(folder);
+            using var store = BackupMetadata.Open(folder, keyFile);
             return FindLoss(BackupMetadata.PropertiesOf([store]), store.Read(BackupMetadata.RingVersionOf));
         }
         catch (Exception fault) when (fault is StorageOpenException or SqliteFailure or StoreFailedException)

@@ -56,7 +56,9 @@ internal static class BackupCommand
         {
             Description = "Back up even if data is missing or no member has its recorded store id.",
         };
-        var command = new DocumentedCommand("backup", Summary, Details) { name, all, to, rate, force };
+        var keyFile = EncryptionCommands.KeyFileOption(
+            "With --all, the key file with which the backups of encrypted nodes are checked.");
+        var command = new DocumentedCommand("backup", Summary, Details) { name, all, to, rate, force, keyFile };
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
@@ -69,7 +71,8 @@ internal static class BackupCommand
             {
                 var folder = Path.GetFullPath(Files.Trim(parse.GetValue(to)!));
                 return await BackUpAll(
-                    session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force), cancel);
+                    session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force),
+                    parse.KeyFile(keyFile), cancel);
             }
 
             var wanted = parse.GetValue(name)!;
@@ -96,11 +99,11 @@ internal static class BackupCommand
     // One node at a time, so that the backup never loads every disk at once.
     private static async Task<int> BackUpAll(
         Session session, ParseResult parse, NodeClient node, ClusterResponse cluster, string folder, int? rate,
-        bool force, CancellationToken cancel)
+        bool force, string? keyFile, CancellationToken cancel)
     {
         var rotation = BackupDownloader.OnDisk(() => new BackupRotation(folder, cluster, force));
         var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
-        var downloader = new BackupDownloader(folder, (long?)rate << 20, force);
+        var downloader = new BackupDownloader(folder, (long?)rate << 20, force, keyFile);
         var (terminal, code) = (session.Terminal, ExitCode.Success);
         foreach (var member in cluster.Members)
         {
@@ -117,6 +120,8 @@ internal static class BackupCommand
                 {
                     if (session.WantsJson(parse)) terminal.Json(completed);
                     else Print(terminal.Text, completed);
+                    if (keyFile is not null && completed.EncryptionKeyId is null)
+                        terminal.Error.WriteLine($"{completed.Node} does not encrypt its store, so its backup is not encrypted.");
                 }
 
                 Task<StagedBackup> Show(ProgressTask bar) => downloader.Run(
@@ -154,6 +159,7 @@ internal static class BackupCommand
     {
         text.WriteLine(
             $"{completed.Node}: {completed.Records} records, {Size(completed.Bytes)}, {Size(completed.BytesSent)} transferred.");
+        if (completed.EncryptionKeyId is { } keyId) text.WriteLine($"  The backup is encrypted with key {keyId}.");
         if (completed.Refilling) text.WriteLine("  The node was still refilling, so this backup may lack data.");
         if (completed.PreviousKeptIn is { } kept) text.WriteLine($"  The previous backup was kept as {kept}.");
     }

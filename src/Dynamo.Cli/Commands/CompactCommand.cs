@@ -25,15 +25,17 @@ internal static class CompactCommand
     public static Command Create(Session session)
     {
         var data = new Option<DirectoryInfo>("--data", "--data-dir") { Description = "The node's data directory.", Required = true, HelpName = "DIRECTORY" };
-        var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data };
+        var keyFile = EncryptionCommands.KeyFileOption();
+        var command = new DocumentedCommand("compact", Summary, Details, contactsNodes: false) { data, keyFile };
         command.SetAction((parse, _) =>
         {
             try
             {
                 var folder = parse.GetValue(data)!.FullName;
-                var (before, after) = CompactedStore.Write(folder);
+                var (before, after) = CompactedStore.Write(folder, parse.KeyFile(keyFile));
+                var name = File.Exists(EncryptedFiles.In(folder).Encrypted) ? EncryptedFiles.StoreName : SqliteEngine.FileName;
                 if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, BytesBefore = before, BytesAfter = after });
-                else session.Terminal.Text.WriteLine($"store.db is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
+                else session.Terminal.Text.WriteLine($"{name} is now {after / 1048576.0:0.0} MiB; it was {before / 1048576.0:0.0} MiB.");
                 return Task.FromResult(ExitCode.Success);
             }
             catch (StorageOpenException fault)

@@ -86,6 +86,9 @@ internal sealed class CopyCommand
     private readonly Option<bool> _allowStale =
         Flag("--allow-stale", "Read stale backups where there are no current ones. Deleted keys may return.");
 
+    private readonly Option<FileInfo?> _keyFile =
+        EncryptionCommands.KeyFileOption("The key file with which to read encrypted backups and encrypt the checkpoint.");
+
     private readonly Session _session;
     private readonly AccessOptions _sourceAccess;
 
@@ -99,6 +102,7 @@ internal sealed class CopyCommand
         var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
+            _keyFile,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -118,7 +122,10 @@ internal sealed class CopyCommand
     {
         var sources = new CopySources(
             _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
-            parse.GetValue(_allowStale), Retry);
+            parse.GetValue(_allowStale), Retry)
+        {
+            KeyFile = parse.KeyFile(_keyFile),
+        };
         using var source = await sources.Open(Files.Trim(parse.GetValue(_from)!), cancel);
         if (parse.GetValue(_sourceId) is not null && source is not RiakSource)
             throw new CommandFailure(ExitCode.Usage, "--source-id applies only to Riak. Omit it.");
@@ -152,7 +159,7 @@ internal sealed class CopyCommand
         if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
         var path = options.IsDryRun || options.IsOwnBackup
             ? CopyNotes.Temporary : Files.Trim(parse.GetValue(_notes)!);
-        using var notes = OpenNotes(path);
+        using var notes = OpenNotes(path, parse.KeyFile(_keyFile));
         try
         {
             await new CheckpointValidator(notes, path, source, target, report)
@@ -176,11 +183,11 @@ internal sealed class CopyCommand
             ExitCode.Usage, $"Both addresses belong to the cluster {target.Address}: there is nothing to copy.");
     }
 
-    private static CopyNotes OpenNotes(string path)
+    private static CopyNotes OpenNotes(string path, string? keyFile)
     {
         try
         {
-            return new CopyNotes(path);
+            return new CopyNotes(path, keyFile);
         }
         catch (StorageOpenException fault)
         {

@@ -43,7 +43,9 @@ internal static class RestoreCommand
         {
             Description = "Restore even if data would be left out, or the whole cluster was linked to another one.",
         };
-        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force };
+        var keyFile = EncryptionCommands.KeyFileOption(
+            "The key file, if the backup is encrypted. A plaintext backup is then restored encrypted.");
+        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force, keyFile };
         command.SetAction((parse, _) =>
         {
             try
@@ -51,9 +53,10 @@ internal static class RestoreCommand
                 var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
                 if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
                     throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
-                if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder) is { } loss)
+                if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder, parse.KeyFile(keyFile)) is { } loss)
                     throw new CommandFailure(ExitCode.Failure, loss);
-                var manifest = RestoredFolder.Write(folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force));
+                var manifest = RestoredFolder.Write(
+                    folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force), parse.KeyFile(keyFile));
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
                 else session.Terminal.Text.WriteLine(
                     $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"

@@ -40,13 +40,14 @@ internal static class SalvageCommand
             Description = "Keep replicated keys without checking with the other members. Deleted keys may return. "
                 + "Only if the other replicas are lost or damaged too.",
         };
-        var command = new DocumentedCommand("salvage", Summary, Details, contactsNodes: false) { data, keepAll };
+        var keyFile = EncryptionCommands.KeyFileOption();
+        var command = new DocumentedCommand("salvage", Summary, Details, contactsNodes: false) { data, keepAll, keyFile };
         command.SetAction((parse, _) =>
         {
             try
             {
                 var folder = parse.GetValue(data)!.FullName;
-                var report = StoreSalvage.Run(folder, parse.GetValue(keepAll));
+                var report = StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile));
                 if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
                 else if (report is null) session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
                 else Print(report, session.Terminal.Text);

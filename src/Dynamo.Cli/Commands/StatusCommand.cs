@@ -106,6 +106,8 @@ internal static class StatusCommand
         foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
             terminal.Text.WriteLine(transactions);
+        if (EncryptionChecks.OfCluster(rows.Select(static row => (row.Member.Name, row.Report))) is { } encryption)
+            terminal.Text.WriteLine($"{encryption.Sentence} {encryption.Advice}".TrimEnd());
         terminal.Text.WriteLine(SafetyActions.Summary(problems));
         if (actions.Count == 0) terminal.Text.WriteLine("Nothing to do.");
         for (var i = 0; i < actions.Count; i++) terminal.Text.WriteLine($"{i + 1}. {actions[i]}");

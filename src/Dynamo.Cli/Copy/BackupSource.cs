@@ -35,9 +35,9 @@ internal sealed class BackupSource : ICopySource
 
     /// <summary>Opens the backups in a directory.</summary>
     /// <exception cref="CommandFailure">It contains no backup, or a damaged one.</exception>
-    public static BackupSource Open(string folder, bool allowStale)
+    public static BackupSource Open(string folder, bool allowStale, string? keyFile = null)
     {
-        if (IsBackup(folder)) return new BackupSource(folder, BackupStores.Open([folder], null, allowStale));
+        if (IsBackup(folder)) return new BackupSource(folder, BackupStores.Open([folder], null, allowStale, keyFile));
         if (!Directory.Exists(folder))
         {
             throw new CommandFailure(
@@ -50,7 +50,7 @@ internal sealed class BackupSource : ICopySource
             .Where(node => IsBackup(node) && members?.Contains(Path.GetFileName(node)) != false)
             .Order(StringComparer.Ordinal).ToList();
         return found.Count > 0
-            ? new BackupSource(folder, BackupStores.Open(found, members, allowStale))
+            ? new BackupSource(folder, BackupStores.Open(found, members, allowStale, keyFile))
             : throw new CommandFailure(ExitCode.Failure, $"{folder} contains no backup.");
 
         static bool IsBackup(string directory) => File.Exists(Path.Combine(directory, BackupManifest.FileName));

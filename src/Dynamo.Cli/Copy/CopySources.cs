@@ -13,6 +13,9 @@ namespace Dynamo.Cli.Copy;
 /// <param name="retry">The retry policy.</param>
 internal sealed class CopySources(NodeAccess access, int parallel, bool allowStale, TransientRetry retry)
 {
+    /// <summary>The key file for encrypted backups; null for none.</summary>
+    public string? KeyFile { get; init; }
+
     /// <summary>Opens a directory with backups, or connects to Riak or Dynamo.</summary>
     /// <exception cref="CommandFailure">It cannot be used.</exception>
     public async Task<ICopySource> Open(string from, CancellationToken cancel)
@@ -26,7 +29,7 @@ internal sealed class CopySources(NodeAccess access, int parallel, bool allowSta
                 || from.Split('@') is [var login, _, ..] && login.Contains(':')))
             throw new CommandFailure(
                 ExitCode.Usage, "--from is neither a directory nor an HTTP URL such as http://riak:8098.");
-        return BackupSource.Open(Path.GetFullPath(from), allowStale);
+        return BackupSource.Open(Path.GetFullPath(from), allowStale, KeyFile);
     }
 
     private async Task<ICopySource> Connect(Uri url, CancellationToken cancel)

@@ -25,6 +25,7 @@ internal static class ClusterChecks
             if (config is not null) findings.AddRange(CheckConfiguration(config, cluster));
             var members = new MemberConnector(client, cluster.Self, cluster.Id, access);
             var versions = new SortedSet<string>(StringComparer.Ordinal);
+            var reports = new List<(string, JsonNode?)>();
             foreach (var member in cluster.Members)
             {
                 if (member.Url.Length == 0) continue;
@@ -36,6 +37,7 @@ internal static class ClusterChecks
                     findings.Add(CheckClock(member.Name, report, before, DateTime.UtcNow));
                     findings.AddRange(CheckStatus(member.Name, report));
                     findings.AddRange(CertificateChecks.Of(report, member.Name));
+                    reports.Add((member.Name, report));
                     if (NodeVersions.Describe(report) is { } version) versions.Add(version);
                 }
                 catch (CommandFailure failure)
@@ -44,6 +46,7 @@ internal static class ClusterChecks
                 }
             }
 
+            if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);
             findings.Add(versions.Count > 1
                 ? Finding.Warn(
                     "versions", $"Nodes run {string.Join(" and ", versions)}.",

@@ -103,6 +103,8 @@ internal static class MessageTable
         // The cluster overview.
         SummaryGet => new(Tag.SummaryGet, SummaryGet.Level, To.Telemetry),
         SummaryGetReply => new(Tag.SummaryGetReply, SummaryGet.Level, To.Telemetry),
+        EncryptionGet => new(Tag.EncryptionGet, EncryptionGet.Level, To.Telemetry),
+        EncryptionGetReply => new(Tag.EncryptionGetReply, EncryptionGet.Level, To.Telemetry),
 
         // Tombstone reaping.
         ReapAsk { Stage: ReapStage.Idle } => new(Tag.ReapAsk, 0, To.Coordinator, CrossesLinks),

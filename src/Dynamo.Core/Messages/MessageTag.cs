@@ -91,6 +91,8 @@ internal enum MessageTag : byte
     NodeStoppingReply = 211,
     RangeCheck = 220,
     RangeCheckReply = 221,
+    EncryptionGet = 251,
+    EncryptionGetReply = 252,
 }
 
 /// <summary>The wire tag of a client request. The rules of <see cref="MessageTag"/> apply.</summary>

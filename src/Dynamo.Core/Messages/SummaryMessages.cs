@@ -22,7 +22,11 @@ internal sealed record SummaryGetReply(RequestId Id, NodeSummary Summary) : Mess
 /// <param name="Traffic">Consecutive intervals, oldest first. The last one is still in progress.</param>
 internal sealed record NodeSummary(
     string Version, long Keys, long DiskBytes, long? DiskFreeBytes, long Hints, Instant? CertificateExpiry,
-    ImmutableArray<TrafficSample> Traffic);
+    ImmutableArray<TrafficSample> Traffic)
+{
+    /// <summary>See <see cref="EncryptionGetReply.KeyId"/>, which carries it between nodes; null if it is unknown.</summary>
+    public string? EncryptionKeyId { get; init; }
+}
 
 /// <summary>The requests that a node coordinated in one interval.</summary>
 /// <param name="Duration">The measured length of the interval.</param>

@@ -118,6 +118,13 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 to.Text(m.UnsyncedSetting);
                 break;
+            case EncryptionGet m:
+                Id(to, m.Id);
+                break;
+            case EncryptionGetReply m:
+                Id(to, m.Id);
+                to.Text(m.KeyId);
+                break;
             case SummaryGet m:
                 Id(to, m.Id);
                 break;
@@ -285,6 +292,8 @@ public static partial class WireCodec
             MessageTag.PropertySyncReply => new PropertySyncReply(Id(ref from), Properties(ref from)),
             MessageTag.DurabilityQuery => new DurabilityQuery(Id(ref from)),
             MessageTag.DurabilityReply => new DurabilityReply(Id(ref from), from.Text(MaxReasonBytes)),
+            MessageTag.EncryptionGet => new EncryptionGet(Id(ref from)),
+            MessageTag.EncryptionGetReply => new EncryptionGetReply(Id(ref from), from.Text(EncryptionGetReply.MaxKeyIdBytes)),
             MessageTag.SummaryGet => new SummaryGet(Id(ref from)),
             MessageTag.SummaryGetReply => new SummaryGetReply(Id(ref from), Summary(ref from)),
             MessageTag.ClockAsk => new ClockAsk(Time(ref from)),

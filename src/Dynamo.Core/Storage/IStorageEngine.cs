@@ -101,6 +101,9 @@ public sealed record StoreMeasures(
     /// <summary>The approximate number of keys that remain to be migrated from an older on-disk format.</summary>
     public long KeysToMigrate { get; init; }
 
+    /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
+    internal string? EncryptionKeyId { get; init; }
+
     /// <summary>The metrics of a store that has no transactions and no files.</summary>
     public static readonly StoreMeasures None = new(
         HistogramSnapshot.Empty(Histogram.Seconds), HistogramSnapshot.Empty(Histogram.Numbers), 0, 0, 0, 0, null);

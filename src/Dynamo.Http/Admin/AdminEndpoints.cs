@@ -63,6 +63,7 @@ internal static class AdminEndpoints
             json.WriteString("engine", status.Engine);
             json.WriteString("error", status.StorageError);
             if (status.DiskFree is { } free) json.WriteNumber("disk_free_bytes", free);
+            if (status.EncryptionKeyId is { } keyId) json.WriteString("encryption_key_id", keyId);
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));

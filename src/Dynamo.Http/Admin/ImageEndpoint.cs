@@ -45,6 +45,13 @@ internal static class ImageEndpoint
 
         using (image)
         {
+            // A client that knows no encryption would download everything, and then report the database as damaged.
+            if (image is IEncryptedImage { WrappedKey: not null } && ctx.Target.Query("accept_encrypted") != "true")
+            {
+                await HttpResponses.Text(ctx, 409, "The store is encrypted. Use dynamo 0.5.0 or later to back it up.").ConfigureAwait(false);
+                return;
+            }
+
             ctx.Response.ContentType = ImageWireFormat.ContentType;
             if (await ChunkedWriter.Send(ctx, ImageWireFormat.WriteHeader(image)).ConfigureAwait(false)
                 && await SendDatabase(ctx, image, knownHashes.AsMemory(4), chunk, rate).ConfigureAwait(false))

@@ -8,8 +8,8 @@ namespace Dynamo.Http;
 /// <code>
 ///   request    chunk size (4), then a hash (16) for each chunk that the client has, in order
 ///   response   frames: kind (1), number (4), and for H and C that many payload bytes
-///     H  header: backup mark, runtime, database length        S  number of unchanged chunks
-///     C  chunk data                                           E  end of image
+///     H  header: backup mark, runtime, database length, and the wrapped data key if the database is encrypted
+///     C  chunk data        S  number of unchanged chunks        E  end of image
 /// </code>
 /// All numbers are little-endian. A response without an E frame is truncated.
 /// </remarks>
@@ -60,16 +60,17 @@ internal static class ImageWireFormat
         to.Bytes(image.Mark.ToBytes().Span);
         to.Text(image.Runtime);
         to.Number((ulong)image.Bytes);
+        if (image is IEncryptedImage { WrappedKey: { } key }) to.Text(key);
         return Frame(Header, to.Written.Length, to.Written);
     }
 
     /// <summary>Reads the header frame's payload. Returns null if it is invalid.</summary>
-    public static (BackupMark Mark, string Runtime, long Bytes)? ReadHeader(ReadOnlySpan<byte> bytes)
+    public static (BackupMark Mark, string Runtime, long Bytes, string? WrappedKey)? ReadHeader(ReadOnlySpan<byte> bytes)
     {
         const int maxLength = 4096;
         var from = new WireReader(bytes);
         var mark = BackupMark.Read(from.Bytes(maxLength));
-        var head = (mark!, from.Text(maxLength), (long)from.Number());
+        var head = (mark!, from.Text(maxLength), (long)from.Number(), from.Remaining > 0 ? from.Text(maxLength) : null);
         return from.Failed || mark is null ? null : head;
     }
 }

@@ -52,6 +52,7 @@ export function drawNodes(cluster, overview) {
     { title: "Weight", class: "number", cell: (row) => (row.weight === row.weight_next ? row.weight : `${row.weight} → ${row.weight_next}`) },
     { title: "Keys", class: "number", cell: reported((node) => count(node.keys)) },
     { title: "Disk use", class: "number", cell: reported(diskUse) },
+    all.some((row) => summaries.get(row.name)?.encryption_key_id) && { title: "Encryption key", cell: reported(encryptionKey) },
     { title: "Pending hints", class: "number", cell: reported((node) => h("span", { class: node.hints > 0 && "less" }, count(node.hints))) },
     { title: "Version", cell: reported((node) => node.version) },
     { title: "Certificate expiry", cell: reported(certificateExpiry) },
@@ -81,6 +82,12 @@ function nameCell(row) {
 function diskUse({ disk_bytes: used, disk_free_bytes: free }) {
   if (free === undefined) return used > 0 ? bytes(used) : "no local disk";
   return [bytes(used), " ", h("small", { class: free < used / 5 ? "wrong" : "quiet" }, `${bytes(free)} free`)];
+}
+
+// The id is missing until every member can report it.
+function encryptionKey({ encryption_key_id: id }) {
+  if (id === undefined) return "–";
+  return id === null ? h("span", { class: "less" }, "not encrypted") : h("code", {}, id);
 }
 
 function certificateExpiry({ certificate_not_after: notAfter }) {

@@ -36,6 +36,7 @@ internal static class OverviewEndpoint
         json.WriteNumber("hints", summary.Hints);
         json.WriteNumber("disk_bytes", summary.DiskBytes);
         if (summary.DiskFreeBytes is { } free) json.WriteNumber("disk_free_bytes", free);
+        if (summary.EncryptionKeyId is { } keyId) json.WriteString("encryption_key_id", keyId.Length > 0 ? keyId : null);
         if (summary.CertificateExpiry is { } expiry)
             json.WriteString("certificate_not_after", DateTime.UnixEpoch.AddMicroseconds(expiry.Microseconds));
     }

@@ -91,7 +91,9 @@ public sealed class BackupJob : IDisposable
         try
         {
             if (Export is not null) return new ExportedImage(Export(_stop.Token), mark, _runtime);
-            return _folder is null ? null : new StoreImage(Path.Combine(_folder, SqliteEngine.FileName), mark, _runtime);
+            if (_folder is null) return null;
+            var key = OpenStores.KeyOf(_folder);
+            return new StoreImage(EncryptedFiles.In(_folder).DatabaseFor(key), mark, _runtime, key);
         }
         catch (StoreFailedException fault)
         {
@@ -114,20 +116,24 @@ public sealed class BackupJob : IDisposable
         try
         {
             staged.Begin();
-            var store = Path.Combine(staged.Folder, SqliteEngine.FileName);
+            var key = Export is null ? OpenStores.KeyOf(folder) : null;
+            var files = EncryptedFiles.In(staged.Folder);
+            var store = files.DatabaseFor(key);
             using (var export = Export?.Invoke(_stop.Token))
             {
-                var source = Path.Combine(export?.Folder ?? folder, SqliteEngine.FileName);
-                DatabaseCopy.Run(source, store, rate, (done, all) => ReportProgress(done, all, true, ""), _stop.Token);
+                var source = EncryptedFiles.In(export?.Folder ?? folder).DatabaseFor(key);
+                DatabaseCopy.Run(source, store, key, rate, (done, all) => ReportProgress(done, all, true, ""), _stop.Token);
             }
 
-            var contents = BackupStore.Finish(store, mark);
+            var contents = BackupStore.Finish(store, mark, key);
+            key?.Wrapped.Write(files.Path);
             BackupManifest.Of(staged.Folder, mark, _runtime, contents).Save(staged.Folder);
             staged.Finish();
-            var bytes = new FileInfo(Path.Combine(target, SqliteEngine.FileName)).Length;
+            var bytes = new FileInfo(EncryptedFiles.In(target).DatabaseFor(key)).Length;
             ReportProgress(bytes, bytes, false, "");
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException or OperationCanceledException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SqliteFailure or StoreFailedException
+            or StorageOpenException or OperationCanceledException)
         {
             var reason = fault is SqliteFailure failure ? failure.Describe(staged.Folder)
                 : fault is OperationCanceledException ? "The node was stopped."

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -17,6 +18,9 @@ public sealed record BackupManifest
 
     /// <summary>The store format that this version writes. It reads lower formats and rejects higher ones.</summary>
     public const int PresentFormat = Schema.Version;
+
+    // Releases without encryption reject this format by its number.
+    private const int EncryptedFormat = 6;
 
     private static readonly JsonSerializerOptions Json = new()
     {
@@ -57,16 +61,33 @@ public sealed record BackupManifest
     /// <summary>The number of hints for other nodes.</summary>
     public required long Hints { get; init; }
 
+    /// <summary>The id of the key that is needed to read the backup; null if it is not encrypted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? EncryptionKeyId { get; init; }
+
     public required IReadOnlyList<BackupFile> Files { get; init; }
 
-    internal static BackupManifest Of(string folder, BackupMark info, string runtime, BackupContents contents) => new()
+    internal static BackupManifest Of(string folder, BackupMark info, string runtime, BackupContents contents)
     {
-        Node = info.Node.Name, Runtime = runtime, Cluster = info.ClusterId, Ring = $"{info.Ring:x16}",
-        TakenAt = DateTime.UnixEpoch.AddTicks(info.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
-        Records = contents.Records, Hints = contents.Hints, LinkedWith = info.LinkedWith,
-        StoreId = contents.Store.Id, Refilling = contents.Store.IsRefilling, RestoredAt = contents.RestoredAt,
-        Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
-    };
+        var keyId = EncryptedFiles.In(folder).ReadKey()?.KeyId;
+        return new BackupManifest
+        {
+            Format = keyId is null ? PresentFormat : EncryptedFormat,
+            Node = info.Node.Name,
+            Runtime = runtime,
+            Cluster = info.ClusterId,
+            Ring = $"{info.Ring:x16}",
+            TakenAt = DateTime.UnixEpoch.AddTicks(info.TakenAt.Microseconds * TimeSpan.TicksPerMicrosecond),
+            Records = contents.Records,
+            Hints = contents.Hints,
+            LinkedWith = info.LinkedWith,
+            StoreId = contents.Store.Id,
+            Refilling = contents.Store.IsRefilling,
+            RestoredAt = contents.RestoredAt,
+            EncryptionKeyId = keyId,
+            Files = [.. Directory.EnumerateFiles(folder).Order(StringComparer.Ordinal).Select(Describe)],
+        };
+    }
 
     /// <summary>Returns the name, length and checksum of a file.</summary>
     public static BackupFile Describe(string path)
@@ -106,7 +127,7 @@ public sealed record BackupManifest
             var path = Path.Combine(folder, FileName);
             if (!File.Exists(path)) throw new StorageOpenException($"{folder} is not a backup: it has no {FileName}.");
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
-            if (manifest.Format > PresentFormat)
+            if (manifest.Format > (manifest.EncryptionKeyId is null ? PresentFormat : EncryptedFormat))
                 throw new StorageOpenException(
                     $"The backup {folder} has format {manifest.Format}; this version reads up to {PresentFormat}.");
             foreach (var file in manifest.Files)

@@ -13,9 +13,9 @@ internal static class BackupStore
     private const string RestoredCell = VoterIdentity.RestoredAtName;
 
     /// <summary>Marks a copy as a backup and removes its leases, so that it never issues a dot again.</summary>
-    public static BackupContents Finish(string path, BackupMark mark)
+    public static BackupContents Finish(string path, BackupMark mark, DataKey? key = null)
     {
-        using var copy = Open(path);
+        using var copy = Connection.Open(path, key, readOnly: false);
         PutCell(copy, BackupMark.Cell, mark.ToBytes().ToArray());
         copy.Execute($"DELETE FROM lease; UPDATE tally SET opened = opened + {OpenCountIncrement}; PRAGMA journal_mode = DELETE");
         var restored = new WireReader(Cell(copy, RestoredCell).GetValueOrDefault().Span);
@@ -33,8 +33,7 @@ internal static class BackupStore
         if (manifest?.StoreId is { } recorded) return recorded;
         try
         {
-            using var store = new Connection(
-                Path.Combine(folder, SqliteEngine.FileName), new SqliteOptions { Folder = folder }, readOnly: true);
+            using var store = Connection.Open(Path.Combine(folder, SqliteEngine.FileName), key: null, readOnly: true);
             return InfoOf(store).Id;
         }
         catch (SqliteFailure)
@@ -44,17 +43,17 @@ internal static class BackupStore
     }
 
     /// <summary>Checks a copy's pages and returns the first problem, or null if there is none.</summary>
-    public static string? FindCorruption(string path)
+    public static string? FindCorruption(string path, DataKey? key = null)
     {
-        using var copy = Open(path);
+        using var copy = Connection.Open(path, key, readOnly: false);
         if (Schema.HasRedoLog(copy.Number("PRAGMA user_version"))) return "it lacks the writes of a redo log";
         return copy.FindDamagedPage();
     }
 
     /// <summary>Removes the backup mark, making the copy the node's store.</summary>
-    public static void ConvertToStore(string path)
+    public static void ConvertToStore(string path, DataKey? key)
     {
-        using var copy = Open(path);
+        using var copy = Connection.Open(path, key, readOnly: false);
         var now = new WireWriter();
         now.Signed((DateTime.UtcNow - DateTime.UnixEpoch).Ticks);
         PutCell(copy, RestoredCell, now.ToArray());
@@ -79,9 +78,6 @@ internal static class BackupStore
         put.Bind(1, name).Bind(2, Rows.MetadataChecksum(name, bytes)).Bind(3, bytes);
         put.Step();
     }
-
-    private static Connection Open(string path) =>
-        new(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: false);
 }
 
 /// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>

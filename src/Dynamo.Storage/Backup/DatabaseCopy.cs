@@ -13,23 +13,24 @@ internal static class DatabaseCopy
     private const int StepPages = 64;
 
     /// <summary>Copies a database to a new file, which is unusable if the copy is cancelled.</summary>
+    /// <remarks>The copy of an encrypted database has the same key.</remarks>
     /// <exception cref="SqliteFailure">A file cannot be read or written.</exception>
-    public static void Run(string source, string target, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
+    public static void Run(
+        string source, string target, DataKey? key, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
     {
-        var options = new SqliteOptions { Folder = Path.GetDirectoryName(source)! };
-        using var from = new Connection(source, options, readOnly: true);
+        using var from = Connection.Open(source, key, readOnly: true);
         var pageBytes = from.Number("PRAGMA page_size");
         OpenStores.BeginSnapshot(from, source);
-        using var to = new Connection(target, options, readOnly: false);
-        using var copy = raw.sqlite3_backup_init(to.Handle, "main", from.Handle, "main");
-        if (copy.IsInvalid) throw SqliteFailure.Of(to.Handle);
+        using var to = Connection.Open(target, key, readOnly: false);
+        using var copy = from.Handle.BackUpTo(to.Handle);
         var watch = Stopwatch.StartNew();
-        while (raw.sqlite3_backup_step(copy, StepPages) is var code && code != raw.SQLITE_DONE)
+        while (copy.Step(StepPages) is var code && code != raw.SQLITE_DONE)
         {
             cancel.ThrowIfCancellationRequested();
-            if (code is not (raw.SQLITE_OK or raw.SQLITE_BUSY or raw.SQLITE_LOCKED)) throw SqliteFailure.Of(to.Handle);
-            var all = raw.sqlite3_backup_pagecount(copy) * pageBytes;
-            var done = all - (raw.sqlite3_backup_remaining(copy) * pageBytes);
+            if (code is not (raw.SQLITE_OK or raw.SQLITE_BUSY or raw.SQLITE_LOCKED))
+                throw new SqliteFailure(code, "the database cannot be copied");
+            var all = copy.Pages * pageBytes;
+            var done = all - (copy.PagesLeft * pageBytes);
             progress(done, all);
             var early = TimeSpan.FromSeconds((double)done / bytesPerSecond) - watch.Elapsed;
             if (early > TimeSpan.FromMilliseconds(1)) cancel.WaitHandle.WaitOne(early);

@@ -16,6 +16,9 @@ public static class RestoredFolder
 {
     private const string Name = "restored";
 
+    /// <summary>Returns the directory of the backup within a data directory.</summary>
+    internal static string In(string data) => Path.Combine(data, Name);
+
     /// <summary>Returns true if a data directory contains a backup that its node has not finished reading.</summary>
     internal static bool IsPending(string data) => Directory.Exists(Path.Combine(data, Name));
 
@@ -32,9 +35,16 @@ public static class RestoredFolder
     /// <param name="data">The node's data directory; created if missing.</param>
     /// <param name="wholeCluster">Whether all nodes are being restored, so that no node has newer data.</param>
     /// <param name="force">Whether to restore a linked cluster, which can resurrect deleted keys in its peer.</param>
-    public static BackupManifest Write(string from, string data, bool wholeCluster, bool force)
+    public static BackupManifest Write(string from, string data, bool wholeCluster, bool force) =>
+        Write(from, data, wholeCluster, force, keyFile: null);
+
+    /// <summary>Restores a backup that may be encrypted. With a key file, a plaintext backup is restored encrypted.</summary>
+    /// <exception cref="StorageOpenException">The restore failed; the node will not start from partial data.</exception>
+    internal static BackupManifest Write(string from, string data, bool wholeCluster, bool force, string? keyFile)
     {
         var manifest = BackupManifest.Verify(from);
+        var keys = OperatorKeys.Read(keyFile);
+        var key = EncryptedFiles.In(from).Unlock(keys);
         if (wholeCluster && !force && manifest.LinkedWith is { Length: > 0 } linked)
             throw new StorageOpenException(
                 $"The cluster was linked with {linked}, which has the replicated data; a restore would resurrect deleted keys there. "
@@ -49,14 +59,11 @@ public static class RestoredFolder
             var staging = target + ".part";
             if (Directory.Exists(staging)) Directory.Delete(staging, recursive: true);
             PrivateFiles.CreateDirectory(staging);
-            foreach (var file in manifest.Files)
-            {
-                // A copy has the mode of its source.
-                File.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
-                PrivateFiles.TryRestrict(Path.Combine(staging, file.Name));
-                DiskSync.File(Path.Combine(staging, file.Name));
-            }
-
+            var staged = EncryptedFiles.In(staging);
+            if (key is null && keys is not null) key = CopyEncrypted(from, staged, keys);
+            else CopyFiles(manifest, from, staging);
+            // The node's key file need not list the key of an old backup.
+            key?.Rewrap(keys!, staged.Path);
             DiskSync.Directory(staging);
             if (!wholeCluster)
             {
@@ -68,9 +75,9 @@ public static class RestoredFolder
 
             // The logs and the watermark of a store that was deleted by hand must not apply to this one.
             SqliteEngine.Delete(data);
-            BackupStore.ConvertToStore(Path.Combine(staging, SqliteEngine.FileName));
-            foreach (var file in manifest.Files.OrderBy(static f => f.Name == SqliteEngine.FileName))
-                File.Move(Path.Combine(staging, file.Name), Path.Combine(data, file.Name), overwrite: true);
+            BackupStore.ConvertToStore(staged.DatabaseFor(key), key);
+            foreach (var file in Directory.GetFiles(staging).OrderBy(file => file == staged.Path))
+                File.Move(file, Path.Combine(data, Path.GetFileName(file)), overwrite: true);
             DiskSync.Directory(data);
             Directory.Delete(staging, recursive: true);
             return manifest;
@@ -87,13 +94,18 @@ public static class RestoredFolder
 
     /// <summary>Opens the backup in a data folder; null when there is none.</summary>
     /// <exception cref="StorageOpenException">It cannot be opened.</exception>
-    public static SqliteEngine? Open(string data)
+    public static SqliteEngine? Open(string data) => Open(new SqliteOptions { Folder = data });
+
+    /// <summary>Opens the backup in a node's data directory with that node's keys; null when there is none.</summary>
+    /// <exception cref="StorageOpenException">It cannot be opened.</exception>
+    internal static SqliteEngine? Open(SqliteOptions node) => !IsPending(node.Folder) ? null : SqliteEngine.Open(new SqliteOptions
     {
-        var folder = Path.Combine(data, Name);
-        return Directory.Exists(folder)
-            ? SqliteEngine.Open(new SqliteOptions { Folder = folder, CacheBytes = 1 << 20, Migrates = false })
-            : null;
-    }
+        Folder = In(node.Folder),
+        CacheBytes = 1 << 20,
+        Migrates = false,
+        EncryptionKeyFile = node.EncryptionKeyFile,
+        EncryptionLog = node.EncryptionLog,
+    });
 
     /// <summary>Closes and removes a merged backup. If removal fails, it is harmlessly merged again.</summary>
     public static void Discard(string data, IStorageEngine backup)
@@ -101,11 +113,33 @@ public static class RestoredFolder
         backup.Dispose();
         try
         {
-            Directory.Delete(Path.Combine(data, Name), recursive: true);
+            // An encrypted backup must not be left with only one of its two files.
+            EncryptedFiles.In(In(data)).Delete();
+            Directory.Delete(In(data), recursive: true);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
             Console.Error.WriteLine($"The backup in {data} was read and cannot be removed: {fault.Message}");
         }
+    }
+
+    private static void CopyFiles(BackupManifest manifest, string from, string staging)
+    {
+        foreach (var file in manifest.Files)
+        {
+            // A copy has the mode of its source.
+            File.Copy(Path.Combine(from, file.Name), Path.Combine(staging, file.Name));
+            PrivateFiles.TryRestrict(Path.Combine(staging, file.Name));
+            DiskSync.File(Path.Combine(staging, file.Name));
+        }
+    }
+
+    // Converts on the way, so that no plaintext reaches the node's disk.
+    private static DataKey CopyEncrypted(string from, EncryptedFiles staged, OperatorKeys keys)
+    {
+        var key = DataKey.Generate(keys);
+        using var backup = Connection.Open(EncryptedFiles.In(from).Path, key: null, readOnly: true);
+        staged.Encrypt(key, target => DatabaseConversion.Run(backup, target, key));
+        return key;
     }
 }

@@ -6,7 +6,7 @@ namespace Dynamo.Storage;
 /// <remarks>
 /// <code>
 ///   dynamo-backup.part/..      written here
-///   store.db, manifest.json    moved up when complete, the manifest last
+///   store.db*, manifest.json   moved up when complete, the manifest last
 /// </code>
 /// Nothing outside the target is touched, because it may be a mount point whose parent belongs to another user. Files
 /// next to a staging directory were left by a killed backup, and the next backup removes them.
@@ -20,7 +20,7 @@ internal sealed class StagedBackup(string target)
         ["lost+found", "System Volume Information", "$RECYCLE.BIN", ".Trashes", ".fseventsd", ".Spotlight-V100"];
 
     // The manifest comes last, because its presence marks a backup as complete.
-    private static readonly string[] Files = [SqliteEngine.FileName, BackupManifest.FileName];
+    private static readonly string[] Files = [EncryptedFiles.StoreName, SqliteEngine.FileName, BackupManifest.FileName];
 
     private readonly bool _isNew = !Directory.Exists(target);
 
@@ -51,8 +51,12 @@ internal sealed class StagedBackup(string target)
     /// <summary>Moves the staged files into the target directory.</summary>
     public void Finish()
     {
-        DiskSync.File(Path.Combine(Folder, SqliteEngine.FileName));
-        foreach (var name in Files) File.Move(Path.Combine(Folder, name), Path.Combine(target, name));
+        foreach (var name in Files.Where(name => File.Exists(Path.Combine(Folder, name))))
+        {
+            DiskSync.File(Path.Combine(Folder, name));
+            File.Move(Path.Combine(Folder, name), Path.Combine(target, name));
+        }
+
         Directory.Delete(Folder);
         DiskSync.Directory(target);
         if (_isNew) DiskSync.ParentOf(target);

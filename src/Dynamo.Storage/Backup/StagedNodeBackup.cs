@@ -10,7 +10,8 @@ namespace Dynamo.Storage;
 ///   dynamo-backup.part/node1/..         the next one: starts as a copy, and changed chunks are written into it
 ///   dynamo-backup.old/node1/..          the previous one, while the two are swapped
 /// </code>
-/// An interrupted download stays in place, and the next run resumes it.
+/// An interrupted download stays in place, and the next run resumes it. It is named store.db even if it is encrypted,
+/// and gets its final name and its wrapped key when it is complete.
 /// </remarks>
 internal sealed class StagedNodeBackup : IDisposable
 {
@@ -28,12 +29,16 @@ internal sealed class StagedNodeBackup : IDisposable
         // An earlier version may have left the directory, or the file that is copied, readable by everyone.
         PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_staging));
         var store = Path.Combine(_staging, SqliteEngine.FileName);
-        var last = Path.Combine(_current, SqliteEngine.FileName);
+        var encrypted = EncryptedFiles.In(_staging).Encrypted;
+        if (File.Exists(encrypted)) File.Move(encrypted, store, overwrite: true);
+        var previous = EncryptedFiles.In(_current);
+        var last = File.Exists(previous.Encrypted) ? previous.Encrypted : previous.Path;
         if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
         PrivateFiles.TryRestrict(store);
 
         // Left by an attempt that was interrupted after its download.
         File.Delete(store + "-wal");
+        File.Delete(store + ".new");
         File.Delete(Path.Combine(_staging, BackupManifest.FileName));
         _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
     }
@@ -66,13 +71,21 @@ internal sealed class StagedNodeBackup : IDisposable
     }
 
     /// <summary>Checks the downloaded database and writes its manifest. The previous backup is not touched.</summary>
+    /// <remarks>The key is that of the node's store, or null if it is plaintext.</remarks>
     /// <exception cref="IOException">The database cannot be written, or is damaged.</exception>
-    public BackupManifest Finish(long bytes, BackupMark mark, string runtime)
+    public BackupManifest Finish(long bytes, BackupMark mark, string runtime, DataKey? key = null)
     {
         _store.SetLength(bytes);
         DiskSync.File(_store);
         Dispose();
-        var manifest = BackupManifest.Of(_staging, mark, runtime, Check(_store.Name, mark));
+        var contents = Check(_store.Name, mark, key);
+        if (key is not null)
+        {
+            File.Move(_store.Name, EncryptedFiles.In(_staging).Encrypted);
+            key.Wrapped.Write(_store.Name);
+        }
+
+        var manifest = BackupManifest.Of(_staging, mark, runtime, contents);
         manifest.Save(_staging);
         return manifest;
     }
@@ -121,13 +134,13 @@ internal sealed class StagedNodeBackup : IDisposable
         }
     }
 
-    private BackupContents Check(string store, BackupMark mark)
+    private BackupContents Check(string store, BackupMark mark, DataKey? key)
     {
         string? damage;
         try
         {
-            damage = BackupStore.FindCorruption(store);
-            if (damage is null) return BackupStore.Finish(store, mark);
+            damage = BackupStore.FindCorruption(store, key);
+            if (damage is null) return BackupStore.Finish(store, mark, key);
         }
         catch (SqliteFailure fault) when (fault.IsCorruption)
         {

@@ -1,6 +1,4 @@
-using System.Runtime.InteropServices;
 using Dynamo.Core;
-using SQLitePCL;
 
 namespace Dynamo.Storage;
 
@@ -9,22 +7,19 @@ namespace Dynamo.Storage;
 /// An open read transaction keeps the snapshot stable. If the log had uncheckpointed frames when it began, SQLite
 /// neither restarts the log nor checkpoints later frames, and pages being checkpointed are read from the log.
 /// Otherwise SQLite does not write to the database, and a restarted log, recognized by its header, is ignored.
-/// Reads use SQLite's own file handles, because closing another handle would release its POSIX locks.
+/// Reads use SQLite's own file handles, because closing another handle would release its POSIX locks. The image of
+/// an encrypted database consists of its ciphertext, so a page that has not been written keeps its bytes.
 /// </remarks>
-internal sealed class StoreImage : IStoreImage
+internal sealed class StoreImage : IStoreImage, IEncryptedImage
 {
-    // The first two are SQLITE_FCNTL_FILE_POINTER and SQLITE_FCNTL_JOURNAL_POINTER.
-    private const int FilePointer = 7, JournalPointer = 28, MaxReadBytes = 1 << 20;
-
-    // The offsets of xRead and xFileSize in sqlite3_io_methods, which is a file's table of functions.
-    private static readonly int ReadOffset = 2 * nint.Size, SizeOffset = 6 * nint.Size;
+    private const int MaxReadBytes = 1 << 20;
 
     private readonly string _path;
     private readonly Connection _connection;
-    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(MaxReadBytes, pinned: true);
-    private readonly byte[] _logBuffer = GC.AllocateUninitializedArray<byte>(LogPages.FrameHeaderBytes + (64 << 10), pinned: true);
+    private readonly byte[] _buffer = new byte[MaxReadBytes];
+    private readonly byte[] _logBuffer = new byte[LogPages.FrameHeaderBytes + (64 << 10)];
 
-    private nint _file, _log;
+    private NativeFile _file, _log;
     private long _fileBytes;
     private byte[] _logHeader = [];
 
@@ -32,12 +27,13 @@ internal sealed class StoreImage : IStoreImage
     private LogPages? _pages;
 
     /// <exception cref="StoreFailedException">The database cannot be read.</exception>
-    public StoreImage(string path, BackupMark mark, string runtime)
+    public StoreImage(string path, BackupMark mark, string runtime, DataKey? key = null)
     {
         (_path, Mark, Runtime) = (path, mark, runtime);
+        WrappedKey = key?.Wrapped.Text;
         try
         {
-            _connection = new Connection(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)! }, readOnly: true);
+            _connection = Connection.Open(path, key, readOnly: true);
             // The image extends to the last commit in the write-ahead log, which can be later than the snapshot.
             OpenStores.BeginSnapshot(_connection, path, whileComplete: FindPages);
             Bytes = _pages is { Count: > 0 } pages ? pages.Count * pages.PageBytes : _fileBytes;
@@ -54,17 +50,13 @@ internal sealed class StoreImage : IStoreImage
         }
     }
 
-    [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
-    private delegate int ReadFunction(nint file, nint bytes, int count, long at);
-
-    [UnmanagedFunctionPointer(CallingConvention.Cdecl)]
-    private delegate int SizeFunction(nint file, out long size);
-
     public BackupMark Mark { get; }
 
     public string Runtime { get; }
 
     public long Bytes { get; }
+
+    public string? WrappedKey { get; }
 
     /// <summary>Whether pages are read from the log.</summary>
     public bool HasLog => _pages is { Count: > 0 };
@@ -88,7 +80,8 @@ internal sealed class StoreImage : IStoreImage
 
     private void FindPages()
     {
-        (_file, _log) = (FileOf(FilePointer), FileOf(JournalPointer));
+        _file = _connection.Handle.FileOf(NativeFile.Database);
+        _log = _connection.Handle.FileOf(NativeFile.Log);
         _logHeader = ReadLogHeader();
         _fileBytes = Size(_file);
         _pages = LogPages.Read(Size(_log), ReadLog);
@@ -102,28 +95,28 @@ internal sealed class StoreImage : IStoreImage
 
     private ReadOnlyMemory<byte> ReadLog(long at, int count) => Read(_log, _logBuffer, at, count);
 
-    private nint FileOf(int which) =>
-        SqliteLibrary.FileControl(_connection.Handle.DangerousGetHandle(), "main", which, out var file) == raw.SQLITE_OK
-            ? file : throw SqliteFailure.Of(_connection.Handle);
-
-    private long Size(nint file)
+    private long Size(NativeFile file)
     {
-        // A file that was never opened has no function table.
-        if (file == 0 || Marshal.ReadIntPtr(file) == 0) return 0;
-        Check(Function<SizeFunction>(file, SizeOffset)(file, out var size));
-        return size;
+        try
+        {
+            return file.Length;
+        }
+        catch (SqliteFailure fault)
+        {
+            throw new StoreFailedException(fault.Describe(_path));
+        }
     }
 
-    private ReadOnlyMemory<byte> Read(nint file, byte[] into, long at, int count)
+    private ReadOnlyMemory<byte> Read(NativeFile file, byte[] into, long at, int count)
     {
-        Check(Function<ReadFunction>(file, ReadOffset)(file, Marshal.UnsafeAddrOfPinnedArrayElement(into, 0), count, at));
-        return into.AsMemory(0, count);
+        try
+        {
+            file.Read(into.AsSpan(0, count), at);
+            return into.AsMemory(0, count);
+        }
+        catch (SqliteFailure fault)
+        {
+            throw new StoreFailedException(fault.Describe(_path));
+        }
     }
-
-    private void Check(int code)
-    {
-        if (code != raw.SQLITE_OK) throw new StoreFailedException($"{_path} cannot be read (SQLite {code}).");
-    }
-
-    private static T Function<T>(nint file, int offset) => Marshal.GetDelegateForFunctionPointer<T>(Marshal.ReadIntPtr(Marshal.ReadIntPtr(file), offset));
 }

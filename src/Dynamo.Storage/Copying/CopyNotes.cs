@@ -1,4 +1,5 @@
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -13,7 +14,7 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class CopyNotes : IDisposable
 {
-    /// <summary>The path for a checkpoint that is not kept: SQLite's name for a temporary database.</summary>
+    /// <summary>The path for a checkpoint that is not kept.</summary>
     public const string Temporary = "";
 
     private const string Tables = """
@@ -28,15 +29,17 @@ internal sealed class CopyNotes : IDisposable
     private readonly Statement _find, _save, _markSeen, _forget, _unseen, _putSetting, _getSetting;
 
     /// <summary>Opens the checkpoint file, creating it if it is missing.</summary>
+    /// <param name="path">The file, or <see cref="Temporary"/>.</param>
+    /// <param name="keyFile">The key file with which the checkpoint is encrypted; null for none.</param>
     /// <exception cref="StorageOpenException">The file cannot be used.</exception>
-    public CopyNotes(string path)
+    public CopyNotes(string path, string? keyFile = null)
     {
         _path = path;
         try
         {
-            var folder = path == Temporary ? Path.GetTempPath() : Path.GetDirectoryName(Path.GetFullPath(path))!;
-            _file = new Connection(path, new SqliteOptions { Folder = folder }, readOnly: false);
-            _file.Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; {Tables}");
+            _file = path == Temporary ? TemporaryDatabase.Create() : Open(path, OperatorKeys.Read(keyFile));
+            if (path != Temporary) _file.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL");
+            _file.Execute(Tables);
             _find = _file.Prepare("SELECT tag, versions FROM brought WHERE b = ?1 AND n = ?2");
             _save = _file.Prepare("INSERT OR REPLACE INTO brought VALUES (?1, ?2, ?3, ?4, ?5)");
             _markSeen = _file.Prepare("UPDATE brought SET run = ?3 WHERE b = ?1 AND n = ?2");
@@ -49,6 +52,10 @@ internal sealed class CopyNotes : IDisposable
         {
             _file?.Dispose();
             throw new StorageOpenException($"The checkpoint file cannot be used. {fault.Describe(path)}", fault);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            throw new StorageOpenException($"The checkpoint file {path} cannot be used. {fault.Message}", fault);
         }
     }
 
@@ -149,6 +156,29 @@ internal sealed class CopyNotes : IDisposable
     });
 
     public void Dispose() => _file.Dispose();
+
+    private static Connection Open(string path, OperatorKeys? keys)
+    {
+        var files = new EncryptedFiles(path);
+        // Removing the checkpoint file is how a user starts a copy from the beginning.
+        if (!File.Exists(path) && File.Exists(files.Encrypted)) files.Delete();
+        files.CleanUp();
+        var key = files.Unlock(keys);
+        if (key is null && keys is not null) files.Encrypt(key = DataKey.Generate(keys), Convert);
+        else key?.Rewrap(keys!, path);
+        return Connection.Open(files.DatabaseFor(key), key, readOnly: false);
+
+        void Convert(string target)
+        {
+            PrivateFiles.TryCreateEmpty(target);
+            if (!File.Exists(path)) return;
+            using var plain = Connection.Open(path, key: null, readOnly: false);
+            // The file is about to be replaced, so it must not be some other database.
+            if (!plain.HasTable("brought") && plain.UsedBytes() > 0) throw new IOException("It is not a checkpoint.");
+            plain.Execute("PRAGMA journal_mode = DELETE");
+            DatabaseConversion.Run(plain, target, key);
+        }
+    }
 
     private static Statement BindKey(Statement statement, Key key) => statement.Bind(1, key.BucketUtf8).Bind(2, key.Name);
 

@@ -1,17 +1,18 @@
 namespace Dynamo.Storage;
 
-/// <summary>A set of key names in a temporary file, which is deleted on disposal. Thread-safe.</summary>
+/// <summary>A set of key names in an encrypted temporary file, which is deleted on disposal. Thread-safe.</summary>
 internal sealed class KeySpool : IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly Connection _file;
+    private readonly TemporaryDatabase _file;
     private readonly Statement _add, _contains, _page;
 
+    /// <exception cref="IOException">The temporary file cannot be created.</exception>
     public KeySpool()
     {
-        // Given an empty path, SQLite keeps the database in its cache and spills to a private temporary file.
-        _file = new Connection("", new SqliteOptions { Folder = Path.GetTempPath() }, readOnly: false);
-        _file.Execute("PRAGMA journal_mode = OFF; CREATE TABLE spool (name BLOB NOT NULL UNIQUE); BEGIN");
+        _file = Locked(TemporaryDatabase.Create);
+        // The transaction is never committed, so pages are written only when the cache is full.
+        _file.Execute("BEGIN; CREATE TABLE spool (name BLOB NOT NULL UNIQUE)");
         _add = _file.Prepare("INSERT OR IGNORE INTO spool VALUES (?1)");
         _contains = _file.Prepare("SELECT 1 FROM spool WHERE name = ?1");
         _page = _file.Prepare("SELECT rowid, name FROM spool WHERE rowid > ?1 ORDER BY rowid LIMIT ?2");

@@ -9,16 +9,24 @@ internal sealed class DamagedStore : IDisposable
     private const string SelectRecords = "SELECT p, b, n, deleted, sum, generation, floor, body, large FROM record";
 
     private readonly string _path;
+    private readonly string _name;
+    private readonly DataKey? _key;
     private readonly Connection _database;
+    private readonly Connection? _bodyConnection;
     private readonly LargeBodies _bodies;
     private readonly Memtable _logged = new();
     private readonly List<RedoFile> _files = [];
 
-    private DamagedStore(string path, Connection database)
+    private DamagedStore(string path, DataKey? key, bool ignoresWal)
     {
         _path = path;
-        _database = database;
-        _bodies = new LargeBodies(database);
+        _name = Path.GetFileName(path);
+        _key = key;
+        _database = Connect(path, key, ignoresWal);
+        // A page that fails authentication fails every open statement of its connection, so a damaged large value
+        // would end the scan of the records.
+        _bodyConnection = key is null ? null : Connect(path, key, ignoresWal);
+        _bodies = new LargeBodies(_bodyConnection ?? _database);
     }
 
     /// <summary>A description of each loss found so far. Reading the records may add more.</summary>
@@ -33,15 +41,15 @@ internal sealed class DamagedStore : IDisposable
     /// <summary>Opens a store and checks its logs, its metadata and the structure of its database.</summary>
     /// <exception cref="SqliteFailure">A file cannot be read, for a reason other than its content.</exception>
     /// <exception cref="StorageOpenException">The database belongs to another program or a newer version.</exception>
-    public static DamagedStore Open(string path)
+    public static DamagedStore Open(string path, DataKey? key)
     {
         // A connection that uses the write-ahead log would delete that of an empty database.
         var isEmpty = new FileInfo(path).Length == 0;
-        var isWalBehind = !isEmpty && IsWalBehind(path);
-        var store = new DamagedStore(path, Connect(path, ignoresWal: isEmpty || isWalBehind));
+        var isWalBehind = !isEmpty && IsWalBehind(path, key);
+        var store = new DamagedStore(path, key, ignoresWal: isEmpty || isWalBehind);
         try
         {
-            if (isWalBehind) store.Losses.Add($"{SqliteEngine.FileName}-wal is damaged, so only its checkpointed commits are kept.");
+            if (isWalBehind) store.Losses.Add($"{store._name}-wal is damaged, so only its checkpointed commits are kept.");
             store.Inspect(WatermarkFile.Read(path));
             return store;
         }
@@ -118,25 +126,27 @@ internal sealed class DamagedStore : IDisposable
 
     public void Dispose()
     {
+        _bodyConnection?.Dispose();
         _database.Dispose();
         foreach (var file in _files) file.Dispose();
     }
 
     // SQLite applies the write-ahead log up to its first damaged frame, even if a checkpoint has already copied later
     // frames into the database. The database alone is then both newer and consistent.
-    private static bool IsWalBehind(string path)
+    private static bool IsWalBehind(string path, DataKey? key)
     {
         var isBehind = false;
         TryRead(() =>
         {
-            using var connection = Connect(path, ignoresWal: false);
-            isBehind = WalCheck.CheckpointedAheadOf(CommitCount.Read(connection), path) > 0;
+            using var connection = Connect(path, key, ignoresWal: false);
+            isBehind = WalCheck.CheckpointedAheadOf(CommitCount.Read(connection), path, key) > 0;
         });
         return isBehind;
     }
 
-    private static Connection Connect(string path, bool ignoresWal) => new(
-        path, new SqliteOptions { Folder = Path.GetDirectoryName(path)!, IsBackup = true, IgnoresWal = ignoresWal },
+    private static Connection Connect(string path, DataKey? key, bool ignoresWal) => new(
+        path,
+        new SqliteOptions { Folder = Path.GetDirectoryName(path)!, DataKey = key, IsBackup = true, IgnoresWal = ignoresWal },
         readOnly: true);
 
     // Returns false if the content is damaged. A damaged schema shows as an ordinary error, such as "no such table".
@@ -165,7 +175,7 @@ internal sealed class DamagedStore : IDisposable
     {
         if (new FileInfo(_path).Length == 0)
         {
-            if (watermark is not null) Losses.Add($"{SqliteEngine.FileName} is empty.");
+            if (watermark is not null) Losses.Add($"{_name} is empty.");
             ReplayLog(RedoManifest.Empty, new SupersededRecords(), watermark, lacksCommits: true);
             return;
         }
@@ -174,10 +184,10 @@ internal sealed class DamagedStore : IDisposable
         Schema.CheckVersion(_database.Number("PRAGMA user_version"), _path);
         var missing = 0UL;
         TryRead(() => missing = watermark?.Commits.AheadOf(CommitCount.Read(_database)) ?? 0);
-        if (missing > 0) Losses.Add($"{SqliteEngine.FileName}-wal has lost the last {missing} commits.");
+        if (missing > 0) Losses.Add($"{_name}-wal has lost the last {missing} commits.");
         var isSound = false;
         TryRead(() => isSound = _database.FindDamagedPage() is null);
-        if (!isSound) Losses.Add($"{SqliteEngine.FileName} has damaged pages.");
+        if (!isSound) Losses.Add($"{_name} has damaged pages.");
         TryRead(() => Openings = _database.Number("SELECT opened FROM tally"));
         if (!TryRead(ReadMetadata)) Losses.Add("The metadata entries cannot all be read.");
 
@@ -214,7 +224,7 @@ internal sealed class DamagedStore : IDisposable
             segments.Add(extent with { Number = segments.Count == 0 ? 1 : segments[^1].Number + 1 });
         }
 
-        var recovery = new RedoRecovery(manifest, superseded, watermark, _logged);
+        var recovery = new RedoRecovery(manifest, superseded, watermark, _logged, _key);
         foreach (var extent in segments)
         {
             if (RedoFile.PathOf(_path, extent.Slot) is var file && !File.Exists(file))

@@ -4,12 +4,13 @@ using Dynamo.Platform;
 namespace Dynamo.Storage;
 
 /// <summary>A new store that is filled in batches, and verified and synced once at the end.</summary>
-internal sealed class StoreCopy(string folder) : IDisposable
+/// <remarks>The key is null for plaintext.</remarks>
+internal sealed class StoreCopy(string folder, DataKey? key) : IDisposable
 {
     private const int MaxBatchChanges = 1024, MaxBatchBytes = 4 << 20;
 
     private readonly SqliteEngine _engine =
-        SqliteEngine.Open(new SqliteOptions { Folder = folder, Sync = SyncMode.Process, RowCacheBytes = 0 });
+        SqliteEngine.Open(new SqliteOptions { Folder = folder, Sync = SyncMode.Process, RowCacheBytes = 0, DataKey = key });
 
     private List<StoreChange> _batch = [];
     private long _batchBytes;
@@ -38,11 +39,11 @@ internal sealed class StoreCopy(string folder) : IDisposable
         var records = _engine.Counts().Records;
         var hints = _engine.HintOwners().Sum(_engine.HintCount);
         _engine.Dispose();
-        var database = Path.Combine(folder, SqliteEngine.FileName);
+        var database = EncryptedFiles.In(folder).DatabaseFor(key);
         prepare(database);
         // SQLite reports no error if its last checkpoint fails, and only the database is moved into place.
         if (File.Exists(database + "-wal")) throw new StoreFailedException($"{database} cannot be checkpointed.");
-        if (BackupStore.FindCorruption(database) is { } problem)
+        if (BackupStore.FindCorruption(database, key) is { } problem)
             throw new StoreFailedException($"{database} was not written correctly: {problem}.");
         DiskSync.File(database);
         DiskSync.Directory(folder);

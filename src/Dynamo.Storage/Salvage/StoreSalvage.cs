@@ -14,6 +14,9 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal static class StoreSalvage
 {
+    /// <summary>The start of the name of a directory that holds the original files.</summary>
+    public const string DamagedPrefix = "damaged-";
+
     private const string Draft = "salvage.part", Ready = "salvage.ready", NewStore = "new", ReportFile = "report.json";
 
     // The directory in which a node looks for a backup to import. See RestoredFolder.
@@ -40,28 +43,32 @@ internal static class StoreSalvage
     /// <summary>Salvages the store of a directory that no process has open.</summary>
     /// <param name="folder">The data directory.</param>
     /// <param name="keepsAll">Whether all rows stay in the store, although that can resurrect deleted keys.</param>
+    /// <param name="keyFile">The key file for an encrypted store, whose data key the new store keeps; null for none.</param>
     /// <returns>The report, or null if the store is not damaged and was left as it is.</returns>
     /// <exception cref="StorageOpenException">The salvage failed, and may be repeated.</exception>
-    public static SalvageReport? Run(string folder, bool keepsAll)
+    public static SalvageReport? Run(string folder, bool keepsAll, string? keyFile = null)
     {
-        var path = Path.Combine(folder, SqliteEngine.FileName);
+        var files = EncryptedFiles.In(folder);
+        var path = files.Path;
         var draft = Path.Combine(folder, Draft);
         var ready = Path.Combine(folder, Ready);
         if (!File.Exists(path) && !Directory.Exists(ready))
             throw new StorageOpenException($"The directory {folder} holds no store.");
         EngineMarker.ThrowIfPresent(folder);
         using var held = FolderLock.Take(folder);
+        if (files.ReadKey() is not null) path = files.Encrypted;
         try
         {
             if (!Directory.Exists(ready))
             {
+                var key = files.Unlock(OperatorKeys.Read(keyFile));
                 if (Directory.Exists(draft)) Directory.Delete(draft, recursive: true);
-                if (!TryPrepare(folder, draft, keepsAll)) return null;
+                if (!TryPrepare(folder, draft, keepsAll, key)) return null;
                 Directory.Move(draft, ready);
                 DiskSync.Directory(folder);
             }
 
-            return Swap(folder, ready);
+            return Swap(folder, ready, path);
         }
         catch (Exception fault) when (fault is SqliteFailure or StoreFailedException or IOException
             or UnauthorizedAccessException or JsonException)
@@ -79,12 +86,13 @@ internal static class StoreSalvage
     }
 
     private static string CommandFor(string folder) =>
-        $"dynamo salvage --data {TerminalText.ShellWord(Path.GetFullPath(folder))}";
+        $"dynamo salvage --data {TerminalText.ShellWord(Path.GetFullPath(folder))}"
+        + (WrappedKey.Read(EncryptedFiles.In(folder).Path) is null ? "" : " --encryption-key-file FILE");
 
     // Writes the new files. Returns false if the store is not damaged.
-    private static bool TryPrepare(string folder, string draft, bool keepsAll)
+    private static bool TryPrepare(string folder, string draft, bool keepsAll, DataKey? key)
     {
-        using var source = DamagedStore.Open(Path.Combine(folder, SqliteEngine.FileName));
+        using var source = DamagedStore.Open(EncryptedFiles.In(folder).DatabaseFor(key), key);
         if (source.Losses.Count == 0) return false;
         var now = DateTime.UtcNow;
         var placement = SalvagePlacement.Of(source.Metadata, new Instant((now - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond));
@@ -96,20 +104,22 @@ internal static class StoreSalvage
         }
 
         PrivateFiles.CreateDirectory(draft);
-        var report = Copy(source, folder, draft, placement, keepsAll || placement!.IsAlone) with
+        var report = Copy(source, folder, draft, placement, keepsAll || placement!.IsAlone, key) with
         {
-            DamagedFiles = $"damaged-{now:yyyyMMdd-HHmmss-fff}",
+            DamagedFiles = $"{DamagedPrefix}{now:yyyyMMdd-HHmmss-fff}",
         };
+        // The wrapped key stays in the data directory, and the original files get a copy.
+        key?.Wrapped.Write(EncryptedFiles.In(draft).Path);
         PrivateFiles.WriteAllText(Path.Combine(draft, ReportFile), JsonSerializer.Serialize(report, Json) + "\n");
         return true;
     }
 
     private static SalvageReport Copy(
-        DamagedStore source, string folder, string draft, SalvagePlacement? placement, bool keepsAll)
+        DamagedStore source, string folder, string draft, SalvagePlacement? placement, bool keepsAll, DataKey? key)
     {
-        using var kept = new StoreCopy(Path.Combine(draft, NewStore));
+        using var kept = new StoreCopy(Path.Combine(draft, NewStore), key);
         // A node imports one backup at a time, and the one that it was reading may hold the only copy of some keys.
-        using var staged = keepsAll || RestoredFolder.IsPending(folder) ? null : new StoreCopy(Path.Combine(draft, Staged));
+        using var staged = keepsAll || RestoredFolder.IsPending(folder) ? null : new StoreCopy(Path.Combine(draft, Staged), key);
         var leftOut = 0L;
         foreach (var (name, bytes) in source.Metadata.Where(static entry => SalvagePlacement.Survives(entry.Key)))
         {
@@ -124,12 +134,12 @@ internal static class StoreSalvage
         var inStore = kept.Finish(database =>
         {
             // Hint stamps and discard stamps contain the open count, and must not repeat.
-            using (var connection = new Connection(database, new SqliteOptions { Folder = draft }, readOnly: false))
+            using (var connection = Connection.Open(database, key, readOnly: false))
                 connection.Execute($"UPDATE tally SET opened = opened + {source.Openings}");
             // Like a restored store, it has gone back in time: it refills, and must not overwrite a later backup.
-            BackupStore.ConvertToStore(database);
+            BackupStore.ConvertToStore(database, key);
         });
-        var inBackup = staged?.Finish(database => BackupStore.Finish(database, placement!.Mark)) ?? default;
+        var inBackup = staged?.Finish(database => BackupStore.Finish(database, placement!.Mark, key)) ?? default;
         return new SalvageReport(source.Losses, inStore.Records, inBackup.Records, inStore.Hints + inBackup.Hints, "");
 
         void Add(StoreChange change, bool stays)
@@ -140,12 +150,11 @@ internal static class StoreSalvage
     }
 
     // Every step can be repeated. The new database moves last, so until then the one in place is the original.
-    private static SalvageReport Swap(string folder, string ready)
+    private static SalvageReport Swap(string folder, string ready, string path)
     {
         var report = JsonSerializer.Deserialize<SalvageReport>(File.ReadAllBytes(Path.Combine(ready, ReportFile)), Json)!;
-        var path = Path.Combine(folder, SqliteEngine.FileName);
         var newStore = Path.Combine(ready, NewStore);
-        if (Path.Combine(newStore, SqliteEngine.FileName) is var database && File.Exists(database))
+        if (Path.Combine(newStore, Path.GetFileName(path)) is var database && File.Exists(database))
         {
             foreach (var file in SqliteEngine.FilesOf(path).Where(File.Exists))
                 File.Move(file, Path.Combine(ready, Path.GetFileName(file)));

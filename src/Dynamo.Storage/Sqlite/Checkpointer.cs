@@ -97,10 +97,9 @@ internal sealed class Checkpointer : IDisposable
             _options.BeforeCheckpoint?.Invoke(connection.Handle);
             for (var round = 0; round < MaxRounds && !_closing; round++)
             {
-                var code = raw.sqlite3_wal_checkpoint_v2(
-                    connection.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var inLog, out var copied);
+                var code = connection.Handle.Checkpoint(out var inLog, out var copied);
                 if (code == raw.SQLITE_BUSY) return null;
-                if (code != raw.SQLITE_OK) throw SqliteFailure.Of(connection.Handle);
+                connection.Handle.Check(code);
                 if (inLog < _options.CheckpointPages) return null;
                 if (inLog - copied <= MaxPagesForWriter) break;
             }

@@ -8,7 +8,7 @@ internal class Connection : IDisposable
 {
     // Only one process uses the directory. This VFS keeps locks and the WAL index in process memory, which saves two
     // to six system calls per transaction.
-    private static readonly string? Vfs = OperatingSystem.IsWindows() ? null : "unix-excl";
+    internal static readonly string? Vfs = OperatingSystem.IsWindows() ? null : "unix-excl";
 
     // SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE.
     private const int NoCheckpointOnClose = 1006;
@@ -20,32 +20,35 @@ internal class Connection : IDisposable
     /// <exception cref="StorageOpenException">The native SQLite library cannot be loaded.</exception>
     public Connection(string path, SqliteOptions options, bool readOnly)
     {
-        SqliteLibrary.Load();
         // NOMUTEX: only one thread uses the connection at a time, so SQLite need not lock each call.
         var flags = raw.SQLITE_OPEN_NOMUTEX
             | (readOnly ? raw.SQLITE_OPEN_READONLY : raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_CREATE);
         if (!readOnly) PrivateFiles.TryCreateEmpty(path);
         if (options.IgnoresWal) flags |= raw.SQLITE_OPEN_URI;
-        var code = raw.sqlite3_open_v2(options.IgnoresWal ? ImmutableUri(path) : path, out var handle, flags, Vfs);
-        Handle = handle;
+        // The encrypting library takes every name that starts with "file:" for a URI, which a full path never does.
+        var name = options.IgnoresWal ? ImmutableUri(path) : options.DataKey is null ? path : Path.GetFullPath(path);
+        Handle = options.DataKey is { } key ? CipherHandle.Open(name, flags, Vfs, key) : PlainHandle.Open(name, flags, Vfs);
         try
         {
-            if (code != raw.SQLITE_OK) throw SqliteFailure.Of(handle);
-            _ = raw.sqlite3_extended_result_codes(handle, 1);
-            _ = raw.sqlite3_busy_timeout(handle, (int)options.LockTimeout.TotalMilliseconds);
+            Handle.Configure((int)options.LockTimeout.TotalMilliseconds);
             Execute($"PRAGMA cache_size = -{options.CacheBytes >> 10}; PRAGMA cell_size_check = ON");
             if (options.IsBackup && Number("PRAGMA user_version") == 1) Execute(Schema.Format1Views);
         }
         catch
         {
-            handle.Dispose();
+            Handle.Dispose();
             throw;
         }
     }
 
-    public sqlite3 Handle { get; }
+    public SqliteHandle Handle { get; }
 
-    public bool InTransaction => raw.sqlite3_get_autocommit(Handle) == 0;
+    public bool InTransaction => Handle.InTransaction;
+
+    /// <summary>Opens a database with the default options. The key is null for a plaintext one.</summary>
+    /// <inheritdoc cref="Connection(string, SqliteOptions, bool)" path="/exception"/>
+    public static Connection Open(string path, DataKey? key, bool readOnly) =>
+        new(path, new SqliteOptions { Folder = Path.GetDirectoryName(path)!, DataKey = key }, readOnly);
 
     /// <summary>Prepares a statement that is disposed with the connection.</summary>
     public Statement Prepare(string sql)
@@ -56,10 +59,7 @@ internal class Connection : IDisposable
     }
 
     /// <summary>Executes statements and ignores any rows.</summary>
-    public void Execute(string sql)
-    {
-        if (raw.sqlite3_exec(Handle, sql) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
-    }
+    public void Execute(string sql) => Handle.Check(Handle.Execute(sql));
 
     /// <summary>Returns the integer result of a query, or 0 if there is no row.</summary>
     public long Number(string sql)
@@ -67,6 +67,9 @@ internal class Connection : IDisposable
         using var statement = new Statement(Handle, sql);
         return statement.Step() ? statement.Number(0) : 0;
     }
+
+    /// <summary>Returns the size of the pages that are not free.</summary>
+    public long UsedBytes() => (Number("PRAGMA page_count") - Number("PRAGMA freelist_count")) * Number("PRAGMA page_size");
 
     public bool HasTable(string name) => Number($"SELECT COUNT(*) FROM sqlite_master WHERE name = '{name}'") > 0;
 
@@ -79,31 +82,18 @@ internal class Connection : IDisposable
     }
 
     /// <summary>Sets whether closing the last connection checkpoints and deletes the write-ahead log.</summary>
-    public void CheckpointOnClose(bool isEnabled) =>
-        _ = raw.sqlite3_db_config(Handle, NoCheckpointOnClose, isEnabled ? 0 : 1, out _);
+    public void CheckpointOnClose(bool isEnabled) => _ = Handle.SetOption(NoCheckpointOnClose, !isEnabled);
 
     /// <summary>Fills a buffer from the start of a blob.</summary>
-    public void ReadBlob(string table, string column, long row, Span<byte> to)
-    {
-        using var blob = OpenBlob(table, column, row, writable: false);
-        if (raw.sqlite3_blob_read(blob, to, 0) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
-    }
+    public void ReadBlob(string table, string column, long row, Span<byte> to) => Handle.ReadBlob(table, column, row, to);
 
     /// <summary>Writes over a blob from its beginning.</summary>
-    public void WriteBlob(string table, string column, long row, ReadOnlySpan<byte> from)
-    {
-        using var blob = OpenBlob(table, column, row, writable: true);
-        if (raw.sqlite3_blob_write(blob, from, 0) != raw.SQLITE_OK) throw SqliteFailure.Of(Handle);
-    }
+    public void WriteBlob(string table, string column, long row, ReadOnlySpan<byte> from) =>
+        Handle.WriteBlob(table, column, row, from);
 
     // SQLite reads an immutable database without its write-ahead log.
     private static string ImmutableUri(string path) =>
         $"file:{Uri.EscapeDataString(Path.GetFullPath(path))}?immutable=1";
-
-    private sqlite3_blob OpenBlob(string table, string column, long row, bool writable) =>
-        raw.sqlite3_blob_open(Handle, "main", table, column, row, writable ? 1 : 0, out var blob) == raw.SQLITE_OK
-            ? blob
-            : throw SqliteFailure.Of(Handle);
 
     public virtual void Dispose()
     {

@@ -6,11 +6,21 @@ namespace Dynamo.Storage;
 /// <summary>The stores that this process has open, for backups, which know a store only by its directory.</summary>
 internal static class OpenStores
 {
-    private static readonly ConcurrentDictionary<string, Writer> Writers = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, (Writer Writer, DataKey? Key)> Stores = new(StringComparer.Ordinal);
 
-    public static void Add(string database, Writer writer) => Writers[Path.GetFullPath(database)] = writer;
+    public static void Add(string database, Writer writer, DataKey? key) => Stores[Path.GetFullPath(database)] = (writer, key);
 
-    public static void Remove(string database) => Writers.TryRemove(Path.GetFullPath(database), out _);
+    public static void Remove(string database) => Stores.TryRemove(Path.GetFullPath(database), out _);
+
+    /// <summary>Returns the data key of the store in a directory, or null if it is plaintext.</summary>
+    /// <exception cref="StoreFailedException">The store is encrypted and not open.</exception>
+    public static DataKey? KeyOf(string folder)
+    {
+        var database = Path.GetFullPath(EncryptedFiles.In(folder).Encrypted);
+        return Stores.TryGetValue(database, out var store) ? store.Key
+            : File.Exists(database) ? throw new StoreFailedException($"{database} is encrypted and not open.")
+            : null;
+    }
 
     /// <summary>Begins a read transaction on a database at a time when it holds every durable write.</summary>
     /// <param name="connection">The connection.</param>
@@ -20,7 +30,7 @@ internal static class OpenStores
     /// <exception cref="StoreFailedException">The redo log cannot be flushed.</exception>
     public static void BeginSnapshot(Connection connection, string database, Action? whileComplete = null)
     {
-        if (Writers.TryGetValue(Path.GetFullPath(database), out var writer)) writer.WithEmptyRedoLog(Begin);
+        if (Stores.TryGetValue(Path.GetFullPath(database), out var store)) store.Writer.WithEmptyRedoLog(Begin);
         else Begin();
 
         void Begin()

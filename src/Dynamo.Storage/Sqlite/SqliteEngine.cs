@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Dynamo.Core;
+using Dynamo.Platform;
 
 namespace Dynamo.Storage;
 
@@ -16,6 +17,7 @@ namespace Dynamo.Storage;
 public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
 {
     /// <summary>The database's file name within the folder. The names of its logs start with it.</summary>
+    /// <remarks>In an encrypted store, this file holds the wrapped data key, and the database is <c>store.db.enc</c>.</remarks>
     public const string FileName = "store.db";
 
     // Hint stamps and large body ids are the open count followed by a 40-bit counter: 8 million opens, 10^12 ids each.
@@ -24,7 +26,9 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     // A scan page ends with the value that reaches this size, which bounds memory when values are large.
     private const long MaxPageBytes = 4 << 20;
 
-    private readonly FolderLock _lock;
+    private readonly FolderLock? _lock;
+    private readonly DataKey? _key;
+    private readonly KeyRotation? _rotation;
     private readonly ReaderPool _readers;
     private readonly HintCounts _hintCounts;
     private readonly Overlay _overlay;
@@ -42,17 +46,18 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     private volatile string? _damage;
     private int _disposed;
 
-    private SqliteEngine(SqliteOptions options, FolderLock folderLock)
+    private SqliteEngine(SqliteOptions options, FolderLock? folderLock, ReloadableFile<OperatorKeys>? keyFile)
     {
         _lock = folderLock;
+        _key = options.DataKey;
         _isBuffered = options.Buffer is not null;
         _syncsToDisk = options.Sync == SyncMode.Full;
-        _path = Path.Combine(options.Folder, FileName);
+        _path = options.Database;
         long? scanned;
         var watermark = WatermarkFile.ReadBeforeOpen(_path);
         using (var first = new Connection(_path, options, readOnly: false))
         {
-            WalCheck.Run(first, _path, watermark);
+            WalCheck.Run(first, _path, _key, watermark);
             _lastLargeId = Schema.Begin(first, _path) << CountBits;
             _lastHintStamp = (ulong)_lastLargeId;
             Schema.CheckMetadataEntries(first, _path);
@@ -70,13 +75,17 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         RecoverySummary = DescribeRecovery(transactions.Recovery, watermark);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);
-        OpenStores.Add(_path, _writer);
+        if (keyFile is not null) _rotation = new KeyRotation(keyFile, _key!, options);
+        OpenStores.Add(_path, _writer, _key);
     }
 
     /// <summary>The data directory.</summary>
     public string Folder => Path.GetDirectoryName(_path)!;
 
     public string Name => _isBuffered ? "buffered" : "sqlite";
+
+    /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
+    public string? EncryptionKeyId => _key?.Wrapped.KeyId;
 
     string? IStorageEngine.UnsyncedSetting => _syncsToDisk ? null : "SqliteOptions.Sync = Process";
 
@@ -96,16 +105,20 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         if (options.Check() is { Count: > 0 } errors)
             throw new ArgumentException(string.Join(' ', errors), nameof(options));
         EngineMarker.ThrowIfPresent(options.Folder);
+        var keyFile = options.EncryptionKeyFile is { } file ? OperatorKeys.Watch(file) : null;
+        // Taking the lock writes a file, and a wrong key must change nothing.
+        if (options.DataKey is null) StoreEncryption.Unlock(options.Folder, keyFile?.Current);
         var folderLock = FolderLock.Take(options.Folder);
         try
         {
             StoreSalvage.ThrowIfUnfinished(options.Folder);
-            return new SqliteEngine(options, folderLock);
+            options = options with { DataKey = StoreEncryption.Prepare(options, keyFile?.Current) };
+            return new SqliteEngine(options, folderLock, keyFile);
         }
         catch (SqliteFailure e)
         {
             folderLock.Dispose();
-            var path = Path.Combine(options.Folder, FileName);
+            var path = options.Database;
             var advice = e.Primary == SQLitePCL.raw.SQLITE_CORRUPT ? $" {StoreSalvage.AdviceFor(path)}" : "";
             throw new StorageOpenException(e.Describe(path) + advice, e);
         }
@@ -116,6 +129,10 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         }
     }
 
+    /// <summary>Opens a store whose directory the caller has locked, with <see cref="SqliteOptions.DataKey"/>.</summary>
+    /// <exception cref="SqliteFailure">The database cannot be opened.</exception>
+    internal static SqliteEngine OpenLocked(SqliteOptions options) => new(options, null, null);
+
     /// <summary>Removes the store of a folder that no process has open.</summary>
     /// <exception cref="StorageOpenException">The store cannot be removed.</exception>
     public static void Delete(string folder)
@@ -123,7 +140,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         var path = Path.Combine(folder, FileName);
         try
         {
-            foreach (var file in FilesOf(path)) File.Delete(file);
+            new EncryptedFiles(path).Delete();
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -254,6 +271,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
             RowCacheMisses = misses,
             RowCacheBytes = cached,
             KeysToMigrate = _migrator.KeysLeft,
+            EncryptionKeyId = EncryptionKeyId,
         };
     }
 
@@ -266,12 +284,13 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         OpenStores.Remove(_path);
+        _rotation?.Dispose();
         _migrator.Dispose();
         _writer.Finish();
         // Close the writer last: only the last connection checkpoints the log into store.db, and a reader cannot.
         _readers.Dispose();
         _writer.Dispose();
-        _lock.Dispose();
+        _lock?.Dispose();
     }
 
     private StoreRead ReadRow(RecordRow row, int? longerThan)

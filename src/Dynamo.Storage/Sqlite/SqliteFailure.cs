@@ -16,10 +16,6 @@ internal sealed class SqliteFailure(int code, string text) : Exception($"{text} 
     public bool NeedsNewConnection => IsCorruption
         || Primary is raw.SQLITE_IOERR or raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY or raw.SQLITE_MISUSE;
 
-    /// <summary>The failure of the last call on a connection.</summary>
-    public static SqliteFailure Of(sqlite3 connection) =>
-        new(raw.sqlite3_extended_errcode(connection), raw.sqlite3_errmsg(connection).utf8_to_string());
-
     /// <summary>Returns an error message for the operator.</summary>
     public string Describe(string path) => Primary switch
     {

@@ -1,5 +1,3 @@
-using SQLitePCL;
-
 namespace Dynamo.Storage;
 
 /// <summary>The failures that a durable write survives.</summary>
@@ -75,6 +73,25 @@ public sealed record SqliteOptions
     /// </summary>
     public int CheckpointPages { get; init; } = 4_000;
 
+    /// <summary>A file of encryption keys, one per line as 64 hexadecimal digits, newest first. Default: null, for none.</summary>
+    /// <remarks>
+    /// A store that is not encrypted yet is converted when it is opened. The file is watched, and the store's data key
+    /// is rewrapped whenever the first key changes. An encrypted store does not open without its key.
+    /// </remarks>
+    public string? EncryptionKeyFile { get; init; }
+
+    /// <summary>The unwrapped data key of the store, or the one that a new store gets; null for plaintext.</summary>
+    internal DataKey? DataKey { get; init; }
+
+    /// <summary>The path of the database, which depends on <see cref="DataKey"/>.</summary>
+    internal string Database => EncryptedFiles.In(Folder).DatabaseFor(DataKey);
+
+    /// <summary>Receives conversions, key rotations and their problems, on any thread.</summary>
+    internal Action<EncryptionEvent>? EncryptionLog { get; init; }
+
+    /// <summary>The interval at which <see cref="EncryptionKeyFile"/> is read. Default: 1 s.</summary>
+    internal TimeSpan KeyPollInterval { get; init; } = TimeSpan.FromSeconds(1);
+
     /// <summary>The period after a failed write during which barriers (empty writes) fail too. Default: 5 s.</summary>
     /// <remarks>
     /// A caller may read a queued change that then fails before the caller's barrier is queued. This period is far
@@ -98,16 +115,16 @@ public sealed record SqliteOptions
     internal Func<string, long?>? FreeBytes { get; init; }
 
     /// <summary>For tests: called by the writer thread with its connection before each batch or maintenance.</summary>
-    internal Action<sqlite3>? BeforeTransaction { get; init; }
+    internal Action<SqliteHandle>? BeforeTransaction { get; init; }
 
     /// <summary>For tests: called by the writer thread with its connection before each flush step.</summary>
-    internal Action<sqlite3>? BeforeFlush { get; init; }
+    internal Action<SqliteHandle>? BeforeFlush { get; init; }
 
     /// <summary>For tests: called by the writer thread between writing a frame of the redo log and syncing it.</summary>
     internal Action? BeforeRedoSync { get; init; }
 
     /// <summary>For tests: called with the checkpoint connection before each checkpoint.</summary>
-    internal Action<sqlite3>? BeforeCheckpoint { get; init; }
+    internal Action<SqliteHandle>? BeforeCheckpoint { get; init; }
 
     /// <summary>Returns a node's default <see cref="RowCacheBytes"/>: 1/16 of memory, from 16 MiB to 1 GiB.</summary>
     public static long RowCacheFor(long memoryBytes) => Math.Clamp(memoryBytes / 16, MinRowCache, MaxRowCache);

@@ -225,7 +225,7 @@ internal sealed class TransactionRunner : IDisposable
         return _error = error;
     }
 
-    private string? Attempt(Action<WriterConnection> transaction, Action<SQLitePCL.sqlite3>? before)
+    private string? Attempt(Action<WriterConnection> transaction, Action<SqliteHandle>? before)
     {
         try
         {

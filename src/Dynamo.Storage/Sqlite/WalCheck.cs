@@ -12,14 +12,15 @@ internal static class WalCheck
     /// <summary>Rejects a database that lacks synced commits, and leaves its files as they are.</summary>
     /// <param name="connection">A connection that has not read yet.</param>
     /// <param name="path">The path of its database.</param>
+    /// <param name="key">The data key; null for plaintext.</param>
     /// <param name="watermark">The watermark, or null if there is none.</param>
     /// <exception cref="SqliteFailure">The database lacks commits or cannot be read.</exception>
-    public static void Run(Connection connection, string path, Watermark? watermark)
+    public static void Run(Connection connection, string path, DataKey? key, Watermark? watermark)
     {
         // A checkpoint of the frames before the damage would overwrite newer pages that a salvage can use.
         connection.CheckpointOnClose(false);
         var found = CommitCount.Read(connection);
-        var missing = Math.Max(watermark?.Commits.AheadOf(found) ?? 0, CheckpointedAheadOf(found, path));
+        var missing = Math.Max(watermark?.Commits.AheadOf(found) ?? 0, CheckpointedAheadOf(found, path, key));
         if (missing > 0)
         {
             throw new SqliteFailure(
@@ -35,12 +36,12 @@ internal static class WalCheck
     }
 
     /// <summary>Returns by how many commits the database file alone is ahead of a count.</summary>
-    public static ulong CheckpointedAheadOf(CommitCount? found, string path)
+    public static ulong CheckpointedAheadOf(CommitCount? found, string path, DataKey? key)
     {
         if (found is null || new FileInfo(path + "-wal") is not { Exists: true, Length: > 0 }) return 0;
         try
         {
-            var options = new SqliteOptions { Folder = Path.GetDirectoryName(path)!, IgnoresWal = true };
+            var options = new SqliteOptions { Folder = Path.GetDirectoryName(path)!, DataKey = key, IgnoresWal = true };
             using var file = new Connection(path, options, readOnly: true);
             return CommitCount.Read(file)?.AheadOf(found) ?? 0;
         }

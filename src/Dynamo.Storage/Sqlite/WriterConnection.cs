@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Dynamo.Core;
-using SQLitePCL;
 
 namespace Dynamo.Storage;
 
@@ -40,6 +39,8 @@ internal sealed class WriterConnection : Connection
             var sync = options.Sync == SyncMode.Full ? "FULL" : "NORMAL";
             Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = {sync}; PRAGMA fullfsync = ON; "
                 + "PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 67108864");
+            // The encrypting library would rewrite every page that is freed, although it is unreadable without the key.
+            if (options.DataKey is not null) Execute("PRAGMA secure_delete = OFF");
             _begin = Prepare("BEGIN IMMEDIATE");
             _commit = Prepare("COMMIT");
             _selectPrevious = Prepare("SELECT deleted, LENGTH(body), large, CASE deleted WHEN 2 THEN body END FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
@@ -97,8 +98,7 @@ internal sealed class WriterConnection : Connection
         .Bind(1, position).Bind(2, sum).Bind(3, id.Partition.Index).Bind(4, id.Key.BucketUtf8).Bind(5, id.Key.Name).Run();
 
     /// <summary>Attempts to checkpoint the write-ahead log, so that the next transaction can reuse its space.</summary>
-    public void TryCheckpoint() =>
-        _ = raw.sqlite3_wal_checkpoint_v2(Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out _, out _);
+    public void TryCheckpoint() => _ = Handle.Checkpoint(out _, out _);
 
     /// <summary>Commits a write without net effect, to test whether the disk accepts writes.</summary>
     public void Probe()
@@ -112,15 +112,14 @@ internal sealed class WriterConnection : Connection
     /// <summary>Rolls back any open transaction; returns false if the connection is no longer usable.</summary>
     public bool TryRollback()
     {
-        if (InTransaction) _ = raw.sqlite3_exec(Handle, "ROLLBACK");
+        if (InTransaction) _ = Handle.Execute("ROLLBACK");
         _index.ClearFieldCache();
         _isFormatTransactional = false;
         return !InTransaction;
     }
 
     /// <summary>Returns the number of pages written to the log since the last call.</summary>
-    public int TakePagesWritten() =>
-        raw.sqlite3_db_status(Handle, PagesWritten, out var pages, out _, 1) == raw.SQLITE_OK ? pages : 0;
+    public int TakePagesWritten() => Handle.TakeCounter(PagesWritten);
 
     /// <summary>Applies a change in the open transaction.</summary>
     public void Apply(StoreChange change)
@@ -227,7 +226,7 @@ internal sealed class WriterConnection : Connection
             """);
         var (partition, bucket, name) = row.Stored;
         delete.Bind(1, row.From).Bind(2, row.To).Bind(3, partition).Bind(4, bucket).Bind(5, name).Bind(6, row.Sum).Run();
-        if (raw.sqlite3_changes(Handle) == 0) return false;
+        if (Handle.Changes == 0) return false;
         var bytes = row.Bytes;
         if (row.Large is { } id)
         {

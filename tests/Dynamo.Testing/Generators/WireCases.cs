@@ -43,6 +43,8 @@ internal static class WireCases
         r => new PropertySyncReply(Any.Id(r), Properties(r)),
         r => new DurabilityQuery(Any.Id(r)),
         r => new DurabilityReply(Any.Id(r), Any.Text(r)),
+        r => new EncryptionGet(Any.Id(r)),
+        r => new EncryptionGetReply(Any.Id(r), r.Chance(0.5) ? "" : "0123456789abcdef"),
         r => new SummaryGet(Any.Id(r)),
         r => new SummaryGetReply(Any.Id(r), new NodeSummary(
             Any.Text(r), r.Below(1 << 30), r.Below(1 << 30), r.Chance(0.5) ? r.Below(1 << 30) : null, r.Below(1000),

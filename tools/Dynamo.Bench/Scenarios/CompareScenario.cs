@@ -15,17 +15,27 @@ internal static class CompareScenario
         from metric in MetricsOf(workload)
         select new Comparison(NameOf(workload, 0), NameOf(workload, build), metric.Name, metric.Goal);
 
-    public static async IAsyncEnumerable<Sample> Round(
-        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    public static IAsyncEnumerable<Sample> Round(BenchEnvironment env, CancellationToken cancel) => Alternate(
+        env, [.. env.OtherBuilds.Prepend(env.Programs.Node).Select(node => env with { Programs = env.Programs with { Node = node } })],
+        NameOf, cancel);
+
+    /// <summary>Starts one cluster per variant, and measures each workload on them in turn.</summary>
+    /// <param name="env">The run's settings.</param>
+    /// <param name="variants">The settings of each cluster.</param>
+    /// <param name="nameOf">Returns the name of a sample, given its workload and the index of its variant.</param>
+    /// <param name="cancel">Cancels the round.</param>
+    public static async IAsyncEnumerable<Sample> Alternate(
+        BenchEnvironment env, IReadOnlyList<BenchEnvironment> variants, Func<CompareWorkload, int, string> nameOf,
+        [EnumeratorCancellation] CancellationToken cancel)
     {
         List<NodeFleet> fleets = [];
         List<(int Build, LoadSession Session)> subjects = [];
         try
         {
-            foreach (var (build, node) in env.OtherBuilds.Prepend(env.Programs.Node).Index())
+            foreach (var (build, variant) in variants.Index())
             {
                 var name = $"build{build}";
-                var own = env.Within(name) with { Programs = env.Programs with { Node = node } };
+                var own = variant.Within(name);
                 var fleet = await NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
                 fleets.Add(fleet);
                 string[] client = [.. OurScenarios.Client(fleet), "--session", "true"];
@@ -40,7 +50,7 @@ internal static class CompareScenario
                 foreach (var (build, session) in Rotation.Of(subjects, env.Turns))
                 {
                     await Task.WhenAll(fleets.Select(fleet => fleet.WhenIdle(cancel)));
-                    yield return await session.Measure(NameOf(workload, build), workload.Options, cancel);
+                    yield return await session.Measure(nameOf(workload, build), workload.Options, cancel);
                 }
             }
         }

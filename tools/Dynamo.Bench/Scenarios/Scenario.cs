@@ -80,6 +80,10 @@ internal sealed record Scenario(
             ComparesBuilds = true,
             RequiresOtherBuild = true,
         },
+        new("encryption", false, "the --workloads on SQLite, alternating between clusters with and without encryption", EncryptionScenario.Round)
+        {
+            Schedule = EncryptionScenario.Schedule,
+        },
         new(
             "compare-cas", false, "compare-and-set, alternating between this build and each --beside build",
             CompareCasScenario.Round)
@@ -174,6 +178,7 @@ internal sealed record Scenario(
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
         .. WatchScenario.Comparisons,
+        .. EncryptionScenario.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>

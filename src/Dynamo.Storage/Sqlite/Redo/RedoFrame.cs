@@ -12,6 +12,11 @@ namespace Dynamo.Storage;
 /// Fixed-size integers are little-endian; the other fields use the encodings of <see cref="WireWriter"/>. The salt is
 /// random for each segment, so neither a frame of an earlier segment nor a stored value passes for a frame. The
 /// checksum is a CRC-32C of the frame's offset and payload.
+/// <para>
+/// In an encrypted store, each body is a message of its own (<see cref="RedoCipher"/>), so that a read decrypts only
+/// that. One more message lists the records as above, with each body's length in place of the body:
+/// <c>body messages | list message | length of the list message (4)</c>.
+/// </para>
 /// </remarks>
 internal sealed class RedoFrame
 {
@@ -20,10 +25,19 @@ internal sealed class RedoFrame
     private const int LengthAt = 8, ChecksumAt = 12;
 
     private readonly WireWriter _payload = new(4096);
+    private readonly List<byte[]> _bodiesToSeal = [];
     private byte[] _frame = [];
+    private RedoCipher? _cipher;
+    private int _sealedBodyBytes;
 
-    /// <summary>Empties the payload.</summary>
-    public void Clear() => _payload.Clear();
+    /// <summary>Starts an empty frame. The cipher is null for plaintext.</summary>
+    public void Clear(RedoCipher? cipher)
+    {
+        _payload.Clear();
+        _bodiesToSeal.Clear();
+        _sealedBodyBytes = 0;
+        _cipher = cipher;
+    }
 
     /// <summary>Adds a record, and returns the offset of its body within the frame.</summary>
     public int Add(RecordRow id, PackedRow row)
@@ -34,19 +48,32 @@ internal sealed class RedoFrame
         _payload.Byte((byte)row.Kind);
         _payload.Fixed64(row.Generation);
         _payload.Fixed64(row.Floor);
-        _payload.Bytes(row.Body);
-        return HeaderBytes + _payload.Length - row.Body.Length;
+        if (_cipher is null)
+        {
+            _payload.Bytes(row.Body);
+            return HeaderBytes + _payload.Length - row.Body.Length;
+        }
+
+        var offset = HeaderBytes + _sealedBodyBytes;
+        _payload.Count(row.Body.Length);
+        _bodiesToSeal.Add(row.Body);
+        _sealedBodyBytes += row.Body.Length + AesMessage.Overhead;
+        return offset;
     }
 
     /// <summary>Returns the frame for a position in a segment. The result is valid until the next call.</summary>
     public ReadOnlySpan<byte> Encode(ulong salt, int offset)
     {
-        var length = HeaderBytes + _payload.Length;
+        var length = HeaderBytes + _payload.Length
+            + (_cipher is null ? 0 : _sealedBodyBytes + AesMessage.Overhead + sizeof(int));
         if (_frame.Length < length) _frame = new byte[2 * length];
+        var payload = _frame.AsSpan(HeaderBytes..length);
+        if (_cipher is null) _payload.Written.CopyTo(payload);
+        else Seal(_cipher, payload, offset + HeaderBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(_frame, salt);
-        BinaryPrimitives.WriteInt32LittleEndian(_frame.AsSpan(LengthAt), _payload.Length);
-        BinaryPrimitives.WriteUInt32LittleEndian(_frame.AsSpan(ChecksumAt), ChecksumOf(offset, _payload.Written));
-        _payload.Written.CopyTo(_frame.AsSpan(HeaderBytes));
+        BinaryPrimitives.WriteInt32LittleEndian(_frame.AsSpan(LengthAt), payload.Length);
+        // The checksum covers the ciphertext. One of the plaintext would reveal something about it.
+        BinaryPrimitives.WriteUInt32LittleEndian(_frame.AsSpan(ChecksumAt), ChecksumOf(offset, payload));
         return _frame.AsSpan(0, length);
     }
 
@@ -66,18 +93,36 @@ internal sealed class RedoFrame
     }
 
     /// <summary>Returns the records of a payload with their offsets within the frame, or null if it is invalid.</summary>
-    public static List<(RecordRow Id, PackedRow Row, int BodyOffset)>? Decode(byte[] payload)
+    /// <param name="payload">The payload.</param>
+    /// <param name="cipher">The segment's cipher; null for plaintext.</param>
+    /// <param name="offset">The offset of the frame.</param>
+    public static List<(RecordRow Id, PackedRow Row, int BodyOffset)>? Decode(byte[] payload, RedoCipher? cipher, int offset)
     {
+        if ((cipher is null ? payload : OpenList(cipher, payload, offset + HeaderBytes)) is not { } list) return null;
         var records = new List<(RecordRow, PackedRow, int)>();
-        var from = new WireReader(payload);
+        var from = new WireReader(list);
+        var sealedEnd = 0;
         while (from.Remaining > 0)
         {
             var partition = new PartitionId(from.Count(int.MaxValue));
             if (!Key.TryRead(from.Bytes(payload.Length), from.Bytes(payload.Length), out var key)) return null;
             var (kind, generation, floor) = ((RowKind)from.Byte(), from.Fixed64(), from.Fixed64());
-            var row = new PackedRow(from.Bytes(payload.Length).ToArray(), generation, floor, kind);
-            if (from.Failed) return null;
-            records.Add((new RecordRow(partition, key), row, HeaderBytes + from.Position - row.Body.Length));
+            byte[]? body;
+            int at;
+            if (cipher is null)
+            {
+                body = from.Bytes(payload.Length).ToArray();
+                at = from.Position - body.Length;
+            }
+            else
+            {
+                at = sealedEnd;
+                sealedEnd += from.Count(payload.Length) + AesMessage.Overhead;
+                body = sealedEnd > payload.Length ? null : cipher.Open(payload.AsSpan(at..sealedEnd), offset + HeaderBytes + at);
+            }
+
+            if (from.Failed || body is null) return null;
+            records.Add((new RecordRow(partition, key), new PackedRow(body, generation, floor, kind), HeaderBytes + at));
         }
 
         return records;
@@ -106,6 +151,22 @@ internal sealed class RedoFrame
         }
 
         return null;
+    }
+
+    private static byte[]? OpenList(RedoCipher cipher, byte[] payload, int payloadOffset)
+    {
+        var end = payload.Length - sizeof(int);
+        if (end < 0) return null;
+        var length = BinaryPrimitives.ReadInt32LittleEndian(payload.AsSpan(end));
+        return length < 0 || length > end ? null : cipher.Open(payload.AsSpan(end - length, length), payloadOffset + end - length);
+    }
+
+    private void Seal(RedoCipher cipher, Span<byte> payload, int payloadOffset)
+    {
+        var at = 0;
+        foreach (var body in _bodiesToSeal) at += cipher.Seal(body, payloadOffset + at, payload[at..]);
+        var listBytes = cipher.Seal(_payload.Written, payloadOffset + at, payload[at..]);
+        BinaryPrimitives.WriteInt32LittleEndian(payload[(at + listBytes)..], listBytes);
     }
 
     private static uint ChecksumOf(int offset, ReadOnlySpan<byte> payload)

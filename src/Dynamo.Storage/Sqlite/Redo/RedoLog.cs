@@ -86,7 +86,8 @@ internal sealed class RedoLog : IDisposable
     {
         var manifest = RedoManifest.Read(connection);
         if (manifest.Segments.Count == 0) return null;
-        var recovery = new RedoRecovery(manifest, SupersededRecords.Read(connection, manifest), watermark, _memtable);
+        var recovery = new RedoRecovery(
+            manifest, SupersededRecords.Read(connection, manifest), watermark, _memtable, _options.DataKey);
         foreach (var extent in manifest.Segments)
         {
             var file = OpenExisting(extent.Slot);
@@ -122,7 +123,7 @@ internal sealed class RedoLog : IDisposable
     public bool TryAppend(WriterConnection connection, List<StoreChange> changes)
     {
         if ((Active ?? TryStartSegment(connection)) is not { } segment) return false;
-        Encode(connection, changes);
+        Encode(connection, changes, segment.Cipher);
         var frame = _frame.Encode(segment.Salt, segment.Length);
         try
         {
@@ -317,16 +318,16 @@ internal sealed class RedoLog : IDisposable
         }
 
         var salt = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        var segment = new RedoSegment(IsEmpty ? 1 : _segments[0].Number + 1, _files[slot]!, salt);
+        var segment = new RedoSegment(IsEmpty ? 1 : _segments[0].Number + 1, _files[slot]!, salt, _options.DataKey);
         connection.Begin();
         CommitManifest(connection, [.. _segments, segment], _flushCursor);
         return segment;
     }
 
     // Builds the frame, and looks up the rows that it replaces, which the counts depend on.
-    private void Encode(WriterConnection connection, List<StoreChange> changes)
+    private void Encode(WriterConnection connection, List<StoreChange> changes, RedoCipher? cipher)
     {
-        _frame.Clear();
+        _frame.Clear(cipher);
         _counts.Clear();
         _cached.Clear();
         _appended.Clear();

@@ -11,8 +11,9 @@ namespace Dynamo.Storage;
 /// <param name="superseded">The records that the database has replaced.</param>
 /// <param name="watermark">The watermark, or null if there is none.</param>
 /// <param name="memtable">The memtable, which must be empty.</param>
+/// <param name="key">The store's data key; null for plaintext.</param>
 internal sealed class RedoRecovery(
-    RedoManifest manifest, SupersededRecords superseded, Watermark? watermark, Memtable memtable)
+    RedoManifest manifest, SupersededRecords superseded, Watermark? watermark, Memtable memtable, DataKey? key)
 {
     /// <summary>The parts of the log that were synced and are no longer intact.</summary>
     public List<LogGap> Gaps { get; } = [];
@@ -42,13 +43,14 @@ internal sealed class RedoRecovery(
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
     public RedoSegment Replay(SegmentExtent extent, RedoFile file)
     {
-        var segment = new RedoSegment(extent.Number, file, extent.Salt) { Marks = superseded.CountIn(extent.Number) };
+        var segment = new RedoSegment(extent.Number, file, extent.Salt, key) { Marks = superseded.CountIn(extent.Number) };
         // A frame beyond a sealed length failed to sync, and its batch was then written through.
         var limit = extent.IsSealed ? extent.Length : int.MaxValue;
         var end = 0;
         while (end < limit)
         {
-            if (RedoFrame.ReadPayload(file, extent.Salt, end) is { } payload && RedoFrame.Decode(payload) is { } records)
+            if (RedoFrame.ReadPayload(file, extent.Salt, end) is { } payload
+                && RedoFrame.Decode(payload, segment.Cipher, end) is { } records)
             {
                 foreach (var (id, row, bodyOffset) in records) Replay(id, row, LoggedRow.Of(segment, end + bodyOffset, row));
                 Frames++;

@@ -6,7 +6,8 @@ namespace Dynamo.Storage;
 /// <param name="number">The segment's number; a later segment has a higher one.</param>
 /// <param name="file">The file that holds it.</param>
 /// <param name="salt">The random number that starts each of its frames.</param>
-internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
+/// <param name="key">The store's data key; null for plaintext.</param>
+internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey? key = null)
 {
     private const int RowOverheadBytes = 48;
 
@@ -15,6 +16,9 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt)
     public RedoFile File => file;
 
     public ulong Salt => salt;
+
+    /// <summary>The cipher of its frames; null for plaintext.</summary>
+    public RedoCipher? Cipher { get; } = key?.CipherOf(salt);
 
     /// <summary>The length of the durable frames in bytes.</summary>
     public int Length { get; set; }
@@ -83,8 +87,10 @@ internal readonly record struct LoggedRow(
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
     public byte[]? ReadBody()
     {
-        var body = GC.AllocateUninitializedArray<byte>(BodyBytes);
-        return Segment.File.Read(body, Offset) == BodyBytes && ChecksumOf(body) == Sum ? body : null;
+        var cipher = Segment.Cipher;
+        var stored = GC.AllocateUninitializedArray<byte>(BodyBytes + (cipher is null ? 0 : AesMessage.Overhead));
+        if (Segment.File.Read(stored, Offset) != stored.Length) return null;
+        return (cipher is null ? stored : cipher.Open(stored, Offset)) is { } body && ChecksumOf(body) == Sum ? body : null;
     }
 
     /// <summary>Reads the record; null if it is corrupt.</summary>

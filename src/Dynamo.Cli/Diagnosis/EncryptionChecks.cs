@@ -1,0 +1,52 @@
+using System.Text.Json.Nodes;
+
+namespace Dynamo.Cli.Diagnosis;
+
+/// <summary>The findings of <c>dynamo doctor</c> and <c>dynamo status</c> about encryption at rest.</summary>
+internal static class EncryptionChecks
+{
+    private const string Subject = "encryption";
+
+    /// <summary>Checks a configuration's key file against its data directory.</summary>
+    /// <param name="config">The output of <c>dynamo-node --check --json</c>.</param>
+    public static IEnumerable<Finding> OfMachine(JsonObject config)
+    {
+        if (config["encryption"] is not JsonObject state) yield break;
+        if (state["error"]?.ToString() is { } error)
+        {
+            yield return Finding.Fail(Subject, error, "The node cannot start until then.");
+            yield break;
+        }
+
+        var stored = state["store_key_id"]?.ToString();
+        var newest = state["newest_key_id"]?.ToString();
+        yield return Finding.Ok(Subject, newest is null ? "The store is not encrypted."
+            : stored is null ? $"The node will encrypt its store with key {newest} when it starts."
+            : stored == newest ? $"The store is encrypted with key {stored}."
+            : $"The store is encrypted with key {stored}, and the node will rewrap its data key with key {newest}.");
+        if (state["key_file"]?.ToString() is not { } file) yield break;
+        var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(config["folder"]!.ToString()));
+        if (Path.GetFullPath(file).StartsWith(folder + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+            yield return Finding.Warn(Subject, $"{file} is in the data directory.", "Keep the keys on another disk.");
+        if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(file).HasFlag(UnixFileMode.OtherRead))
+            yield return Finding.Warn(Subject, $"Every user can read the key file {file}.", "Give it the mode 0600.");
+    }
+
+    /// <summary>Lists the nodes by key id, and warns if only some are encrypted. Returns null if none is.</summary>
+    /// <param name="reports">Each node's <c>/admin/node</c> response, or null if it did not respond.</param>
+    public static Finding? OfCluster(IEnumerable<(string Name, JsonNode? Report)> reports)
+    {
+        var groups = reports.Where(static node => node.Report is JsonObject)
+            .GroupBy(static node => KeyIdOf(node.Report!), static node => node.Name).ToList();
+        if (groups.TrueForAll(static group => group.Key is null)) return null;
+        var message = string.Join(' ', groups.Select(static group =>
+            (group.Key is null ? "Not encrypted" : $"Encrypted with key {group.Key}")
+            + $": {string.Join(", ", group)}."));
+        return groups.Exists(static group => group.Key is null)
+            ? Finding.Warn(Subject, message, "Data is protected only if all of its replicas are encrypted.")
+            : Finding.Ok(Subject, message);
+    }
+
+    private static string? KeyIdOf(JsonNode report) =>
+        (report["storage"] as JsonObject)?["encryption_key_id"]?.ToString();
+}

@@ -1,0 +1,87 @@
+using System.Security.Cryptography;
+using System.Text;
+using Dynamo.Platform;
+
+namespace Dynamo.Storage;
+
+/// <summary>A key of the operator's key file, which wraps data keys.</summary>
+internal sealed class OperatorKey(byte[] bytes)
+{
+    /// <summary>The length of a key in bytes.</summary>
+    public const int Length = 32;
+
+    /// <summary>The first 16 hexadecimal digits of the SHA-256 hash of the key's lowercase hexadecimal form.</summary>
+    public string Id { get; } =
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Convert.ToHexStringLower(bytes))), 0, 8);
+
+    public ReadOnlySpan<byte> Bytes => bytes;
+}
+
+/// <summary>The content of an encryption key file: one key per line in hexadecimal, newest first.</summary>
+internal sealed class OperatorKeys
+{
+    private OperatorKeys(string path, List<OperatorKey> all)
+    {
+        Path = path;
+        All = all;
+    }
+
+    /// <summary>The path of the file.</summary>
+    public string Path { get; }
+
+    /// <summary>The keys; at least one.</summary>
+    public IReadOnlyList<OperatorKey> All { get; }
+
+    /// <summary>The key that wraps data keys. The others only unwrap them.</summary>
+    public OperatorKey Newest => All[0];
+
+    /// <summary>Reads a key file; returns null if the path is null.</summary>
+    /// <exception cref="StorageOpenException">The file cannot be read or is invalid.</exception>
+    public static OperatorKeys? Read(string? path) => path is null ? null : Watch(path).Current;
+
+    /// <summary>Reads a key file that is to be reloaded when it changes.</summary>
+    /// <exception cref="StorageOpenException">The file cannot be read or is invalid.</exception>
+    public static ReloadableFile<OperatorKeys> Watch(string path) =>
+        TryWatch(path, out var error) ?? throw new StorageOpenException($"The encryption key file {path} {error}.");
+
+    /// <summary>Attempts to read a key file; returns null and a clause that completes "The file ...".</summary>
+    public static ReloadableFile<OperatorKeys>? TryWatch(string path, out string error) =>
+        ReloadableFile<OperatorKeys>.Open(
+            path, (byte[] bytes, out string clause) => Parse(path, bytes, out clause), out error);
+
+    /// <summary>Attempts to make the file durable, so that a power failure cannot lose a key that is in use.</summary>
+    public void TrySync()
+    {
+        try
+        {
+            using (var file = File.OpenHandle(Path, share: FileShare.ReadWrite | FileShare.Delete))
+                DiskSync.Data(file, Path);
+            DiskSync.ParentOf(File.ResolveLinkTarget(Path, returnFinalTarget: true)?.FullName ?? Path);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // Secrets are often mounted from a file system that cannot be synced, and that is filled again at boot.
+        }
+    }
+
+    // An error never quotes a line, which may be a key with one wrong character.
+    private static OperatorKeys? Parse(string path, byte[] saved, out string error)
+    {
+        const string Remedy = "create one with 'openssl rand -hex 32'";
+        var keys = new List<OperatorKey>();
+        foreach (var (index, line) in SavedText.Decode(saved).Split('\n', StringSplitOptions.TrimEntries).Index())
+        {
+            if (line.Length == 0 || line[0] == '#') continue;
+            if (line.Length != 2 * OperatorKey.Length || !line.All(char.IsAsciiHexDigit))
+            {
+                error = $"does not have a key of 64 hexadecimal digits in line {index + 1}; {Remedy}";
+                return null;
+            }
+
+            keys.Add(new OperatorKey(Convert.FromHexString(line)));
+        }
+
+        error = keys.Count == 0 ? $"contains no key; {Remedy}" : "";
+        return keys.Count == 0 ? null : new OperatorKeys(path, keys);
+    }
+}
