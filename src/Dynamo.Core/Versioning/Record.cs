@@ -75,20 +75,20 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>The total size of all values, in bytes.</summary>
+    /// <summary>The total size of all values in bytes, including one that an intent holds.</summary>
     public long BodyBytes
     {
         get
         {
             if (Rows is not null) return Rows.BodyBytes;
-            var bytes = 0L;
+            long bytes = Intent?.Next?.Value?.Body.Length ?? 0;
             foreach (var sibling in Siblings) bytes += sibling.Value?.Body.Length ?? 0;
             return bytes;
         }
     }
 
     /// <summary>A cheap estimate of the record's size in bytes.</summary>
-    internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes + (_intent?.Next?.Value?.Body.Length ?? 0);
+    internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes;
 
     /// <summary>Returns the same versions with another intent, or with none.</summary>
     /// <param name="intent">The intent.</param>

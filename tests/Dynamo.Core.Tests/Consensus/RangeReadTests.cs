@@ -136,6 +136,37 @@ public class RangeReadTests
         Assert.True(c.Cluster.Execute(c.Node(2), new RangeReadRequest(Partition, SortRange.All, 10)) is Unavailable or TimedOut);
     }
 
+    [Fact]
+    public void A_sorted_bucket_has_its_own_properties_listings_indexes_and_watches()
+    {
+        var c = new ConsistentCluster();
+        var (at, bucket) = (c.Node(1), Partition.Bucket);
+        var properties = c.Cluster.Machine(at).View!.PropertiesOf(bucket) with { Watch = true };
+        Assert.IsType<Stored>(c.Cluster.SetProperties(at, bucket, properties));
+        c.Run(1);
+        var watch = new WatchConsumer(c.Cluster, at, prefix: "p/", bucket);
+        c.Put(at, "plain", KeyOf("p/plain"));
+
+        c.Expect<Committed>(Commit(new TransactionAction(Item("s"), ActionKind.Put, Value: ValueOf("v").WithIndex("tag_bin", "x"))));
+
+        Assert.Equal(["p/s"], watch.Drain(at));
+        Assert.Equal(["702F73"], Listed(bucket));
+        Assert.Equal(["62", "FD62"], Listed(TypedBucket.OfType(ConsistentCluster.Type)));
+        Assert.Single(c.Expect<Matches>(new FindRequest(new IndexRange(bucket, "tag_bin", "x"u8.ToArray(), "x"u8.ToArray()), 10)).Places);
+        Assert.Single(c.Expect<Matches>(new FindRequest(new IndexRange(bucket, IndexField.Bucket, default, default), 10)).Places);
+        var table = c.Cluster.Machine(c.Node(2)).View!.Buckets;
+        Assert.False(table.PropertiesOf(A.Bucket).Watch);
+        Assert.Contains(bucket, table.Entries.Keys);
+        Assert.DoesNotContain(bucket, table.EntriesForLinkedCluster.Keys);
+
+        IEnumerable<string> Listed(string name)
+        {
+            var pages = c.Cluster.Begin(at, new ListRequest(name));
+            c.RunUntil(() => pages is [.., Listing { Last: true }]);
+            return pages.Cast<Listing>().SelectMany(static page => page.Names).Select(static n => Convert.ToHexString(n.Span)).Order();
+        }
+    }
+
     private static Key Item(string sortKey) => Key.OfSorted(ConsistentCluster.Type, "b", "p", sortKey);
 
     private static string Show(KeyedValue item) => $"{Encoding.UTF8.GetString(item.Key.SortKey)}={VirtualCluster.Texts(item.Found).Single()}";

@@ -51,7 +51,7 @@ internal sealed class InFlightReadTogether(CoordinatingNode node, RequestOrigin 
 
     private void OnPassEnded(Outcome? failure)
     {
-        var bytes = _records.Sum(static record => record!.BodyBytes);
+        var bytes = _records.Sum(static record => record!.WithIntent(null).BodyBytes);
         if (failure is not null) End(failure);
         else if (bytes > TransactionLimits.MaxBytes) End(TransactionLimits.TooManyBytes(bytes));
         else if (_hasChanged && _records.Length > 1) ReadPass();

@@ -1,0 +1,81 @@
+using Dynamo.Core;
+using static Dynamo.Storage.Tests.Engines;
+using static Dynamo.Storage.Tests.Samples;
+
+namespace Dynamo.Storage.Tests;
+
+/// <summary>The data format that keeps earlier releases from taking sorted keys and intents for corrupt rows.</summary>
+public sealed class TransactionalFormatTests : IDisposable
+{
+    private static readonly Key Sorted = Key.OfSorted("type", "b", "p", "s");
+
+    private readonly TempFolder _data = new(), _backup = new();
+
+    public void Dispose()
+    {
+        _data.Dispose();
+        _backup.Dispose();
+    }
+
+    [Theory]
+    [InlineData(false, 0, 3)]
+    [InlineData(true, 0, 7)]
+    [InlineData(false, 10, 7)]
+    [InlineData(false, 200_000, 7)]
+    public async Task A_sorted_key_or_an_intent_raises_the_format_of_the_store_and_its_backups(
+        bool isSorted, int intentBytes, int expected)
+    {
+        var (key, row) = (isSorted ? Sorted : KeyOf(1), intentBytes == 0 ? Stored(1) : Locked(intentBytes));
+        using (var engine = SqliteEngine.Open(_data.Options))
+        {
+            engine.Store(Put(key, row));
+            using var job = new BackupJob(_data.Path, "akka");
+            Assert.Equal("", job.Begin(_backup.Path, BackupJob.StandardRate, new BackupMark(Ann, "cluster", 1, new Instant(1))));
+            await job.WhenOver.WaitAsync(WaitTimeout);
+        }
+
+        Assert.Equal(expected, FormatOf(_data));
+        Assert.Equal(expected, FormatOf(_backup));
+        using (var engine = SqliteEngine.Open(_data.Options))
+        {
+            Assert.Equal(row.Record, engine.Read(P0, key).Stored!.Record);
+            Assert.Equal(row.Record.Intent?.Id, engine.ReadOutline(P0, key).Stored!.Record.Intent?.Id);
+            engine.Store(Put(KeyOf(2), Stored(2)));
+        }
+
+        Assert.Equal(expected, FormatOf(_data));
+    }
+
+    [Fact]
+    public void The_bounds_of_a_partition_key_find_its_items_in_both_directions()
+    {
+        Key[] items = [Sorted.WithSortKey([]), Sorted.WithSortKey([0]), Sorted, Sorted.WithSortKey([255, 255])];
+        Key[] others = [Key.OfSorted("type", "b", "p.", "s"), Key.OfSorted("type", "b", "p0", "")];
+        using (var engine = SqliteEngine.Open(_data.Options))
+        {
+            engine.Store([.. items.Concat(others).Select(static key => Put(key, Stored(1)))]);
+            Check(engine);
+        }
+
+        using (var reopened = SqliteEngine.Open(_data.Options)) Check(reopened);
+
+        void Check(INodeStore store)
+        {
+            Assert.All(items, item => Assert.Equal(item, store.ScanAll(P0, item.Predecessor(), 1).Single().Key));
+            Assert.Equal(items.Reverse(), store.ScanKeysDescending(P0, Sorted.AfterPartitionKey(), 4).Select(static row => row.Key));
+        }
+    }
+
+    private static StoredRecord Locked(int bytes)
+    {
+        var next = new Sibling(ConsistentRow.DotOf(40), 2, new Value { Body = new byte[bytes] });
+        var intent = new Intent(32, 7, new TransactionToken("t").RecordKey("type"), 16, next);
+        return Stored(1) with { Record = Stored(1).Record.WithIntent(intent) };
+    }
+
+    private static long FormatOf(TempFolder folder)
+    {
+        using var database = new Connection(folder.Database, folder.Options, readOnly: true);
+        return database.Number("PRAGMA user_version");
+    }
+}
