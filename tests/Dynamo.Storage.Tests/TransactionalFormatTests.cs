@@ -36,6 +36,7 @@ public sealed class TransactionalFormatTests : IDisposable
 
         Assert.Equal(expected, FormatOf(_data));
         Assert.Equal(expected, FormatOf(_backup));
+        Assert.Equal(expected, BackupManifest.Verify(_backup.Path).Format);
         using (var engine = SqliteEngine.Open(_data.Options))
         {
             Assert.Equal(row.Record, engine.Read(P0, key).Stored!.Record);

@@ -16,7 +16,7 @@ public sealed record BackupManifest
 {
     public const string FileName = "manifest.json";
 
-    /// <summary>The store format that this version writes. It reads lower formats and rejects higher ones.</summary>
+    /// <summary>The format of a backup that is not encrypted and has never held sorted keys or transactions.</summary>
     public const int PresentFormat = Schema.Version;
 
     // Releases without encryption reject this format by its number.
@@ -72,7 +72,7 @@ public sealed record BackupManifest
         var keyId = EncryptedFiles.In(folder).ReadKey()?.KeyId;
         return new BackupManifest
         {
-            Format = keyId is null ? PresentFormat : EncryptedFormat,
+            Format = Math.Max(contents.Format, keyId is null ? PresentFormat : EncryptedFormat),
             Node = info.Node.Name,
             Runtime = runtime,
             Cluster = info.ClusterId,
@@ -127,9 +127,9 @@ public sealed record BackupManifest
             var path = Path.Combine(folder, FileName);
             if (!File.Exists(path)) throw new StorageOpenException($"{folder} is not a backup: it has no {FileName}.");
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
-            if (manifest.Format > (manifest.EncryptionKeyId is null ? PresentFormat : EncryptedFormat))
+            if (manifest.Format > Schema.TransactionalVersion)
                 throw new StorageOpenException(
-                    $"The backup {folder} has format {manifest.Format}; this version reads up to {PresentFormat}.");
+                    $"The backup {folder} has format {manifest.Format}; this version reads up to {Schema.TransactionalVersion}.");
             foreach (var file in manifest.Files)
             {
                 if (file.Name != Path.GetFileName(file.Name)) throw new StorageOpenException($"{path} names a file outside its folder.");

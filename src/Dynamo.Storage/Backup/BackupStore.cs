@@ -23,7 +23,7 @@ internal static class BackupStore
         var info = InfoOf(copy) with { IsRefilling = NodeData.WasRefilling(mark, name => Cell(copy, name)) };
         return new BackupContents(
             copy.Number("SELECT COUNT(*) FROM record"), copy.Number("SELECT COUNT(*) FROM hint"), info,
-            restored.Failed ? null : restoredAt);
+            restored.Failed ? null : restoredAt, (int)copy.Number("PRAGMA user_version"));
     }
 
     /// <summary>Returns the store id of a backup, or null if it has none or cannot be read.</summary>
@@ -81,4 +81,4 @@ internal static class BackupStore
 }
 
 /// <summary>The record and hint counts of a backup, and the state of the store it was copied from.</summary>
-internal sealed record BackupContents(long Records, long Hints, StoreInfo Store, DateTime? RestoredAt);
+internal sealed record BackupContents(long Records, long Hints, StoreInfo Store, DateTime? RestoredAt, int Format);
