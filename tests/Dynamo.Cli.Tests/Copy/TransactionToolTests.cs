@@ -50,7 +50,6 @@ public sealed class TransactionToolTests : CopyFixture
     {
         var source = await Start("old", onDisk: true, settings: WithoutRecovery);
         await source.CreateBucketType("t", Consistent);
-        var data = Path.Combine(DataFolderOf(source), "node1");
         await Lock(
             source, Key.OfReserved("t", "pending"u8), "uncommitted", isCommitted: false, "p/changed", "p/created");
         await Lock(source, Key.OfReserved("t", "decided"u8), "committed", isCommitted: true, "c/changed", "c/created");
@@ -74,13 +73,16 @@ public sealed class TransactionToolTests : CopyFixture
         Exits(0, await Copy(backups, copy, "--verify"));
         Exits(0, await Copy(source["node1"].Url, copy, "--verify"));
 
-        source.Kill("node1");
+        // Accepting a loss takes several replica timeouts, so the restored cluster has the standard ones.
+        var restored = await Start("old", onDisk: true);
+        var data = Path.Combine(DataFolderOf(restored), "node1");
+        restored.Kill("node1");
         Directory.Delete(data, recursive: true);
         Exits(0, await ToolRun.Of(
             "restore", "--from", Path.Combine(backups, "node1"), "--data", data, "--whole-cluster"));
-        source.Restart("node1");
-        Exits(0, await Run(source, "bucket-type", "accept-loss", "t", "--confirm"));
-        await AssertCommittedState(source);
+        restored.Restart("node1");
+        Exits(0, await Run(restored, "bucket-type", "accept-loss", "t", "--confirm"));
+        await AssertCommittedState(restored);
     }
 
     [Fact]
