@@ -81,7 +81,9 @@ public sealed class TransactionToolTests : CopyFixture
         Exits(0, await ToolRun.Of(
             "restore", "--from", Path.Combine(backups, "node1"), "--data", data, "--whole-cluster"));
         restored.Restart("node1");
-        Exits(0, await Run(restored, "bucket-type", "accept-loss", "t", "--confirm"));
+        // The node rejects the command until it has loaded its groups.
+        await Eventually("the loss is accepted", async () =>
+            (await Run(restored, "bucket-type", "accept-loss", "t", "--confirm")).ExitCode == 0);
         await AssertCommittedState(restored);
     }
 
