@@ -103,6 +103,15 @@ public sealed class TransactionToolTests : CopyFixture
         await Lock(cluster, record, "uncommitted", isCommitted: false, name);
 
         using var http = new HttpClient { BaseAddress = new Uri(cluster["node1"].Url) };
+        // A write makes the restarted node notice the lock without waiting for its background scan.
+        await Eventually("a write meets the lock", async () =>
+        {
+            var key = Key.Of(SortedBucket.Name("t", "b"), name);
+            var briefly = new PutOptions { Timeout = TimeSpan.FromSeconds(1) };
+            var outcome = await cluster["node1"].WriteIf(key, null, WriteCondition.Absent, default, briefly);
+            Assert.False(outcome.IsSuccess);
+            return await HasMetric("dynamo_transaction_locks 1");
+        });
         await Eventually("the gauge rises", async () => await HasMetric("dynamo_transactions_stalled 1"));
         Assert.Contains("their keys are locked: 1 on node1.", Exits(1, await Run(cluster, "status")).Text);
 
