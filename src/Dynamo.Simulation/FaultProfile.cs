@@ -110,6 +110,9 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
     /// <summary>The profile in which clients contend for the keys of a consistent bucket type.</summary>
     internal const string Consistent = "consistent";
 
+    /// <summary>The profile in which clients run transactions and range reads on consistent keys.</summary>
+    internal const string Transactions = "transactions";
+
     /// <summary>Every profile, in the order in which they are worth trying.</summary>
     public static readonly ImmutableArray<FaultProfile> All =
     [
@@ -145,6 +148,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(Watch, "clients mirror a bucket through a watch, under the faults of another profile", Trouble.None),
         new(Linked, "two linked clusters accept writes to the same keys, under the faults of another profile", Trouble.None),
         new(Consistent, "consistent keys stay linearizable under a random mix of all faults except false syncs", Trouble.None),
+        new(Transactions, "transactions stay strictly serializable under those faults, while their coordinators fail", Trouble.None),
         new(TruncatePaper, "puts truncate vector clocks as in the paper; resurrected values are counted",
             Trouble.Loss | Trouble.Partition | Trouble.Crash | Trouble.Wipe),
         new(JepsenSet, "one set grows while {n1,n2} is partitioned from {n3,n4,n5}, with siblings and with last-write-wins",

@@ -64,6 +64,9 @@ public sealed record SimulationReport
     /// <summary>The coverage of a run of <c>consistent</c>; null elsewhere.</summary>
     internal ConsistentCoverage? Consistent { get; init; }
 
+    /// <summary>The coverage of a run of <c>transactions</c>; null elsewhere.</summary>
+    internal TransactionCoverage? Transactions { get; init; }
+
     /// <summary>0 for no findings, 127 for a crash, 128 for a liveness violation, 129 for a safety violation.</summary>
     public int ExitCode => Crash is not null ? Crashed
         : NotLive is not null ? NotAlive

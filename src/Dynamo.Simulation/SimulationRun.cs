@@ -49,6 +49,7 @@ public sealed class SimulationRun
                 return Rebuild.Run(environment, plantedBug, story);
             if (environment.Profile.Name == FaultProfile.Linked) return LinkedClusters.Run(environment, plantedBug, story);
             if (environment.Profile.Name == FaultProfile.Consistent) return ConsistentRun.Run(environment, plantedBug, story);
+            if (environment.Profile.Name == FaultProfile.Transactions) return TransactionRun.Run(environment, plantedBug, story);
             if (environment.Profile.Name == FaultProfile.HintStorm) return HintStorm.Run(environment, plantedBug, story);
         }
         catch (Exception fault)

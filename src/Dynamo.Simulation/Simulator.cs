@@ -62,6 +62,9 @@ internal sealed partial class Simulator
     /// <summary>The source of a delay in microseconds that a message has in addition to the network's.</summary>
     public Func<Message, long> ExtraDelay { get; set; } = static _ => 0;
 
+    /// <summary>An observer of the messages within the cluster, including those that a node sends to itself.</summary>
+    public Action<NodeId, NodeId, Message>? OnSend { get; set; }
+
     public ContextCodec Contexts { get; }
 
     /// <summary>Virtual microseconds since the start.</summary>
@@ -191,7 +194,11 @@ internal sealed partial class Simulator
     {
         if (node.Machine is not null || node.IsGone) return;
         node.Machine = new DynamoNode(
-            node.Name, _founding, Contexts, node.Disk, Settings, _entropy.Next(), node.Restoring) { Scheduler = _mailboxes.Next };
+            node.Name, _founding, Contexts, node.Disk, Settings, _entropy.Next(), node.Restoring)
+        {
+            Scheduler = _mailboxes.Next,
+            Loopback = message => SendToSelf(node, message),
+        };
         if (Trace.Tells && Now > 0) Trace.WriteLine(Now, node.Name.Name, "starts");
         Step(node, static (machine, now, effects) => machine.Start(now, effects));
     }
@@ -390,7 +397,7 @@ internal sealed partial class Simulator
             case Effect.Reply reply when node.Clients.TryGetValue(reply.Request.Value, out var done):
                 // A listing may have more pages.
                 if (reply.Outcome is not Listing { Last: false }) node.Clients.Remove(reply.Request.Value);
-                var outcome = _mutant?.OnReply(reply.Outcome) ?? reply.Outcome;
+                var outcome = _mutant?.OnReply(node.Name, reply.Request, reply.Outcome) ?? reply.Outcome;
                 Trace.AddToHash(Now, EventKind.Call, node.Index, Trace.Of(outcome));
                 Invariants?.Messages.OnOutcome(node, reply.Request, outcome);
                 done(outcome);
@@ -423,6 +430,7 @@ internal sealed partial class Simulator
         }
 
         if (message is ForwardPut forward) Recorder.Forwarded(forward.Request);
+        OnSend?.Invoke(node.Name, to, message);
         Invariants?.Messages.OnRequest(node, NodeOf(to), message);
         if (_mutant is null)
         {
@@ -434,6 +442,14 @@ internal sealed partial class Simulator
             Transmit(_indexByName[from.Name], _indexByName[receiver.Name], changed);
     }
 
+    private Message? SendToSelf(SimulatedNode node, Message message)
+    {
+        OnSend?.Invoke(node.Name, node.Name, message);
+        if (Trace.Tells && message is ConsistentCall or ConsistentReply)
+            Trace.WriteLine(Now, node.Name.Name, $"sends to itself: {TraceFormatter.Of(message)}");
+        return _mutant is null ? message : _mutant.OnLocalSend(node.Name, message);
+    }
+
     private void Transmit(int from, int to, Message message)
     {
         Invariants?.Messages.OnTransmit(_nodes[from], _nodes[to], message);
@@ -441,7 +457,7 @@ internal sealed partial class Simulator
         if (copies == 0) return;
         // Encode once when sending; each copy is decoded separately on arrival.
         var bytes = _wire.Encode(message);
-        first += ExtraDelay(message);
+        first += ExtraDelay(message) + (Healed ? 0 : _mutant?.DelayOf(message) ?? 0);
         _events.Add(Now + first, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
         if (copies > 1) _events.Add(Now + second, new SimulatedEvent(EventKind.Deliver, to, from, 0, bytes));
     }

@@ -32,8 +32,10 @@ internal static class TraceFormatter
         IncrementTicket m => $"{m.Id}: ticket granted",
         ForwardAccepted m => $"{m.Id}: accepted",
         ForwardReply m => $"{m.Id}: {m.Outcome.Sentence}",
-        ConsistentCall m => $"execute {m.Operation.Kind} of {m.Key} {m.Id}",
-        ConsistentReply m => $"{m.Id}: {m.Status}",
+        ConsistentCall m => $"execute {m.Operation.Kind} of {m.Key}{Of(m.Operation.Intent)} {m.Id}",
+        ConsistentReply m => $"{m.Id}: {m.Status}{(m.Record.IsEmpty ? "" : $" {Of(m.Record)}")}",
+        RangeCheck m => $"compare a range of {m.Count} rows in epoch {m.Epoch} {m.Id}",
+        RangeCheckReply m => $"{m.Id}: {m.Result}, {m.Rows.Length} rows",
         PaxosPrepare m => $"prepare {m.Key} at {m.Ballot} {m.Id}",
         PaxosAccept m => $"accept {m.Key} at {m.Ballot}: {Of(m.Record)} {m.Id}",
         PaxosRead m => $"read {m.Key} in epoch {m.Epoch} {m.Id}",
@@ -76,7 +78,10 @@ internal static class TraceFormatter
 
     public static string Of(Record record) => record.Rows is { } rows
         ? $"{rows.Items.Length} rows: {List(rows.Items.Select(static row => $"{NameOf(row.Path)} {Of(row.Record)}"))}"
-        : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}";
+        : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}{Of(record.Intent)}";
+
+    private static string Of(Intent? intent) => intent is null ? ""
+        : $", intent {new Ballot(intent.Id)} of attempt {intent.Attempt:x16}{(intent.RecordKey is { } key ? $" in {key}" : "")}";
 
     private static string List(IEnumerable<string> entries) => string.Join(", ", entries.Take(MaxEntries));
 

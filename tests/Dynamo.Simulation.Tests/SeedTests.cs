@@ -19,8 +19,13 @@ public class SeedTests
         Assert.All(reports, Runs.AssertClean);
         Assert.All(reports, static report => Assert.True(report.Acknowledged > 0, "No write was acknowledged."));
         // A run that rejects most writes proves little, but severe faults inevitably produce some.
-        // On consistent keys, about half of the writes fail their condition.
-        var divisor = profile == FaultProfile.Consistent ? 4 : 2;
+        // On consistent keys, about half of the writes fail their condition, and transactions also conflict.
+        var divisor = profile switch
+        {
+            FaultProfile.Consistent => 4,
+            FaultProfile.Transactions => 6,
+            _ => 2,
+        };
         Assert.True(
             reports.Exists(report => report.Acknowledged >= report.Environment.Operations / divisor),
             "Every run of the profile rejected most of its writes.");

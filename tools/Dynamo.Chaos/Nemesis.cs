@@ -18,6 +18,9 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
     private readonly List<FaultWindow> _windows = [];
     private readonly List<string> _findings = [];
 
+    /// <summary>The kind of the first fault, or null to choose it like the others.</summary>
+    public FaultChoice? First { get; init; }
+
     /// <summary>The injected faults, in order.</summary>
     public IReadOnlyList<FaultWindow> Windows => _windows;
 
@@ -32,7 +35,7 @@ internal sealed class Nemesis(Fleet fleet, IReadOnlyList<FaultChoice> choices, u
         while (true)
         {
             if (left.Count == 0) left.AddRange(choices.SelectMany(static c => Enumerable.Repeat(c, c.Times)));
-            var choice = left[_random.Below(left.Count)];
+            var choice = (_windows.Count == 0 ? First : null) ?? left[_random.Below(left.Count)];
             left.Remove(choice);
             var fault = choice.Draw(fleet, _random);
             var usual = TimeSpan.FromSeconds(ShortestSeconds + _random.Below(LongestSeconds - ShortestSeconds + 1));

@@ -26,7 +26,8 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     private IEnumerable<PartitionId> Partitions =>
         Enumerable.Range(0, simulator.Environment.Partitions).Select(static index => new PartitionId(index));
 
-    private IEnumerable<(NodeId Node, Key Key, StoredRecord? Stored)> StoredRows =>
+    /// <summary>The rows on all disks.</summary>
+    public IEnumerable<(NodeId Node, Key Key, StoredRecord? Stored)> StoredRows =>
         from node in simulator.Present
         from partition in node.Disk.Durable.Partitions
         from key in node.Disk.Durable.KeysOf(partition, null)

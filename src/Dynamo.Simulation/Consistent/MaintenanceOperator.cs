@@ -25,11 +25,12 @@ internal sealed class MaintenanceOperator(Simulator simulator)
     public int DisksReplaced { get; private set; }
 
     /// <summary>Maintains a settled cluster under load. Returns the liveness violation, or null.</summary>
-    public string? Run(ConsistentWorkload workload)
+    /// <param name="runLoad">Runs a number of operations, and returns false if one never ends.</param>
+    public string? Run(Func<int, bool> runLoad)
     {
         foreach (var member in simulator.Members.OrderBy(_ => _random.Next())) _remaining.Enqueue(member);
         Ask();
-        if (!workload.Run(Operations)) return "A request never ended during maintenance.";
+        if (!runLoad(Operations)) return "A request never ended during maintenance.";
         return simulator.Poll(() => _isDone, () => _remaining.Count) ? null
             : $"An operator who waited until it was safe to stop each node cannot continue: {_lastResponse}";
     }

@@ -22,6 +22,12 @@ internal abstract class Mutant
     public virtual IEnumerable<(NodeId From, NodeId To, Message Message)> OnSend(NodeId from, NodeId to, Message message) =>
         [(from, to, message)];
 
+    /// <summary>Returns the message to deliver in place of one that a node sends to itself, or null to drop it.</summary>
+    public virtual Message? OnLocalSend(NodeId node, Message message) => message;
+
+    /// <summary>Returns the microseconds by which to delay a message, to make a race that the bug needs likely.</summary>
+    public virtual long DelayOf(Message message) => 0;
+
     /// <summary>Returns the message to deliver to the linked cluster, or null to drop it.</summary>
     public virtual Message? OnRemoteSend(NodeId from, Message message) => message;
 
@@ -42,6 +48,9 @@ internal abstract class Mutant
 
     /// <summary>Alters the response to a client.</summary>
     public virtual Outcome OnReply(Outcome outcome) => outcome;
+
+    /// <summary>Alters the response to a client, given the request's id at its coordinator.</summary>
+    public virtual Outcome OnReply(NodeId coordinator, RequestId id, Outcome outcome) => OnReply(outcome);
 
     /// <summary>Alters a client's request.</summary>
     public virtual ClientRequest OnRequest(ClientRequest request) => request;

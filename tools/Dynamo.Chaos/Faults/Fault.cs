@@ -20,7 +20,7 @@ internal abstract class Fault
         new("full-disk", "one node's disk is full", (fleet, random) => new FullDiskFault(PickNodes(fleet, random, 1)[0]), Disk: true),
         new("link", "no packet passes between two linked clusters", static (fleet, _) => new CutFault(fleet.Clusters[1], bothWays: true), Network: true, Link: true, Times: 2),
         new("link-pause", "the link of two clusters is paused and resumed", static (_, _) => new LinkPauseFault(), Link: true),
-        new(ClockSkewFault.Name, "one node is restarted with its clock off by 10 to 25 s (needs --consistent and libfaketime)",
+        new(ClockSkewFault.Name, "one node is restarted with its clock off by 10 to 25 s (needs libfaketime, and --consistent or --transactions)",
             (fleet, random) => new ClockSkewFault(PickNodes(fleet, random, 1)[0], ClockSkewFault.Draw(random)), Clock: true),
     ];
 

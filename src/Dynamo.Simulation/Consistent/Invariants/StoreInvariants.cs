@@ -108,7 +108,8 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
             if (version > row.Accepted) violate(node, $"stored version {version} of {key} at the ballot {row.Accepted}");
             if (!_versions.TryAdd((key, row.Accepted), sibling.Dot) && _versions[(key, row.Accepted)] != sibling.Dot)
                 violate(node, $"stored a second value of {key} at the ballot {row.Accepted}");
-            if (version == row.Accepted && !sibling.IsTombstone && !HasLastWrite(row.Record, sibling))
+            if (version == row.Accepted && !sibling.IsTombstone && !SortedBucket.IsReserved(key.Bucket)
+                && !HasLastWrite(row.Record, sibling))
                 violate(node, $"stored version {version} of {key} without its last-write entry");
         }
 
@@ -121,18 +122,16 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     {
         if (store.Active(partition) is not { } state) return;
         _chosen.OnReaped(key);
-        if (HasValue(row)) violate(node, $"reaped {key}, which has a value");
+        if (row.HasContent) violate(node, $"reaped {key}, which has a value or an intent");
         if (state.Floor < row.Promised) violate(node, $"reaped {key} without raising its floor to {row.Promised}");
         foreach (var voter in state.Report.Configuration.Nodes)
         {
             var theirs = StoreOf(simulator.NodeOf(voter));
             if (theirs.Active(partition)?.Report.Configuration.Epoch == state.Report.Configuration.Epoch
-                && theirs.Rows.TryGetValue(key, out var older) && older.Accepted < row.Accepted && HasValue(older))
+                && theirs.Rows.TryGetValue(key, out var older) && older.Accepted < row.Accepted && older.HasContent)
                 violate(node, $"reaped {key} while {voter} still had an older value");
         }
     }
-
-    private static bool HasValue(ConsistentRow row) => !row.Accepted.IsNone && !row.Record.IsDeleted;
 
     private static bool HasLastWrite(Record record, Sibling sibling)
     {

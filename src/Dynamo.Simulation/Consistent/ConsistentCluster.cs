@@ -1,0 +1,73 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>A cluster with a consistent bucket type, and the faults that its keys must survive.</summary>
+internal sealed class ConsistentCluster
+{
+    private readonly Simulator _simulator;
+    private readonly FaultInjector _faults;
+
+    public ConsistentCluster(Simulator simulator)
+    {
+        _simulator = simulator;
+        _simulator.Invariants = new ConsensusInvariants(simulator);
+        Groups = new ConsensusMonitor(simulator);
+        Rollback = new StoreRollback(simulator, Groups.TryDamage);
+        _faults = new FaultInjector(simulator, node => !Rollback.IsUndetected && Groups.TryDamage(node));
+    }
+
+    public ConsensusMonitor Groups { get; }
+
+    public StoreRollback Rollback { get; }
+
+    public bool HasClockFaults => Environment.Troubles.HasFlag(Trouble.Clock);
+
+    /// <summary>The microseconds by which a value may expire early or late. Clocks that jump give no bound.</summary>
+    public long ClockSkew => HasClockFaults ? long.MaxValue / 4 : 2 * (long)Environment.ClockError.TotalMicroseconds;
+
+    private SimulationEnvironment Environment => _simulator.Environment;
+
+    /// <summary>Starts the nodes, creates the type, and starts the faults. Returns the liveness violation, or null.</summary>
+    public string? Start()
+    {
+        _simulator.StartAll();
+        _simulator.Run(Second);
+        if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {Groups.Describe()}.";
+        _faults.Start();
+        Rollback.Start();
+        SlowCopies.Start(_simulator);
+        return null;
+    }
+
+    /// <inheritdoc cref="FaultInjector.HealAll"/>
+    public void HealAll() => _faults.HealAll();
+
+    /// <summary>Waits for late input and for membership changes. Returns the liveness violation, or null.</summary>
+    /// <param name="lastPauseEnd">The time at which the input that pauses have held back arrives.</param>
+    public string? AwaitRing(long lastPauseEnd)
+    {
+        // Delayed messages may still be in flight, and writes with an unknown outcome may still take effect.
+        // That includes the requests that a pause has held back, whose timeout starts when they arrive.
+        var held = lastPauseEnd - _simulator.Now;
+        if (held > 0) held += (long)Environment.Settings.RequestTimeout.TotalMicroseconds;
+        _simulator.Run(Math.Max(held, (long)Environment.LongDelay.TotalMicroseconds));
+        _faults.RepairClocks();
+        return _simulator.Poll(() => _faults.MembershipChangesDone && _simulator.HasOneRing, () => _simulator.TransfersLeft)
+            ? null
+            : $"The ring is not settled after everything healed: {_simulator.DescribeRings()}; {Groups.Describe()}.";
+    }
+
+    /// <summary>Waits until the voters of every group are its owners. Returns the liveness violation, or null.</summary>
+    public string? AwaitGroups() => _simulator.Poll(() => Groups.AreSettled) ? null
+        : $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";
+
+    // The network may already be losing messages, so the request is repeated.
+    private bool CreateType() => _simulator.Poll(() =>
+    {
+        if (_simulator.Nodes.All(static node => node.Machine?.View?.ConsistentTypes.Count > 0)) return Groups.AreSettled;
+        var properties = new BucketProperties { Consistent = true, NVal = Environment.ConsistentNVal };
+        _simulator.SetProperties(_simulator.Nodes[0], TypedBucket.OfType(ConsistentWorkload.BucketType), properties);
+        return false;
+    });
+}

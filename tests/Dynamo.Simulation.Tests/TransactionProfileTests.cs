@@ -1,0 +1,67 @@
+using Dynamo.Simulation.Linearizability;
+using Dynamo.Simulation.Serializability;
+
+namespace Dynamo.Simulation.Tests;
+
+/// <summary>Shows that clean runs of the transactions profile contain the situations that it is meant to test.</summary>
+[Trait("Speed", "Slow")]
+public class TransactionProfileTests
+{
+    private const int Seeds = 15;
+
+    [Fact]
+    public void Coordinators_are_killed_at_every_step_and_leave_work_for_recovery()
+    {
+        var runs = CleanRuns();
+
+        Assert.Equal(Enum.GetValues<TransactionStep>(), runs.SelectMany(static run => run.Killed).Distinct().Order());
+        Assert.Contains(runs, static run => run.Paused.Count > 0);
+        Assert.InRange(runs.Count(static run => run.UnfinishedAtHealing > 0), 8, Seeds);
+    }
+
+    [Fact]
+    public void Runs_contain_reconfigurations_destroyed_state_and_accepted_losses()
+    {
+        var runs = CleanRuns();
+
+        Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 5, Seeds);
+        Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, Seeds);
+        Assert.Contains(runs, static run => run.LossAccepted);
+    }
+
+    [Fact]
+    public void Runs_contain_transfers_write_skew_unknown_outcomes_and_concurrent_reads()
+    {
+        AssertCommon("a transfer", static (o, _) => IsCommitted(o) && o.Accesses.Any(static put => put.Balance != 0));
+        AssertCommon("a read of all accounts during a transfer", static (o, history) =>
+            o is { IsRead: true, Range: null, Outcome: RegisterOutcome.Ok, Accesses.Length: 4 }
+            && history.Any(other => IsCommitted(other) && Overlap(o, other) && other.Accesses[0].Balance != 0));
+        AssertCommon("prevented write skew", static (o, history) =>
+            o is { Outcome: RegisterOutcome.ConditionFailed, Accesses: [_, { Kind: AccessKind.Check } check] }
+            && history.Any(other => Overlap(o, other) && other.Accesses is [var put, { Kind: AccessKind.Check }] && put.Key == check.Key));
+        AssertCommon("a range read during a transaction", static (o, history) =>
+            o is { Range.IsComplete: true, Accesses.IsEmpty: false }
+            && history.Any(other => IsCommitted(other) && Overlap(o, other) && o.Range.Contains(other.Accesses[0].Key)));
+        AssertCommon("a single write", static (o, _) => o is { IsRead: false, Accesses.Length: 1, Outcome: RegisterOutcome.Ok });
+        AssertCommon("an unknown outcome that a repetition resolved", static (o, history) =>
+            IsCommitted(o) && history.Any(first => first.Id == o.Repeats && first.Outcome == RegisterOutcome.Unknown));
+    }
+
+    private static List<TransactionCoverage> CleanRuns()
+    {
+        var reports = Enumerable.Range(1, Seeds).Select(static seed => Runs.Of(FaultProfile.Transactions, (ulong)seed)).ToList();
+        Assert.All(reports, Runs.AssertClean);
+        return reports.ConvertAll(static report => report.Transactions!);
+    }
+
+    private static void AssertCommon(string situation, Func<MapOperation, IReadOnlyList<MapOperation>, bool> isExample)
+    {
+        var count = CleanRuns().Count(run => run.History.Any(operation => isExample(operation, run.History)));
+        Assert.True(count >= Seeds / 3, $"Only {count} of {Seeds} runs contain {situation}.");
+    }
+
+    private static bool IsCommitted(MapOperation operation) =>
+        operation is { IsRead: false, Accesses.Length: > 1, Outcome: RegisterOutcome.Ok };
+
+    private static bool Overlap(MapOperation one, MapOperation other) => one.Began < other.Ended && other.Began < one.Ended;
+}

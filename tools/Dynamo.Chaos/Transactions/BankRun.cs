@@ -1,0 +1,99 @@
+using System.Text.Json;
+using Dynamo.Chaos.Beds;
+using Dynamo.Chaos.Consistent;
+using Dynamo.Chaos.Faults;
+using Dynamo.Core;
+
+namespace Dynamo.Chaos.Transactions;
+
+/// <summary>A run in which clients transfer money between accounts under faults, while others read all accounts.</summary>
+internal static class BankRun
+{
+    private const int Clients = 8;
+    private static readonly TimeSpan AuditPeriod = TimeSpan.FromMilliseconds(200);
+
+    /// <inheritdoc cref="ChaosRun.Run"/>
+    public static async Task<BankReport> Run(
+        ChaosOptions options, Testbed bed, string run, Action<string> log, CancellationToken cancel)
+    {
+        using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
+        fleet.Engine = options.Engine;
+        var choices = Fault.Possible(options.Faults, fleet, log);
+        for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
+        await fleet.WhenConnected(cancel);
+        await fleet.MakeType(RegisterHttp.BucketType, """{"consistent":true}""", cancel, needsActivation: false);
+        using var http = new BankHttp(fleet);
+        await UseEveryAccount(http, fleet.Count, new Prng(options.Seed), cancel);
+
+        // Every run begins with a killed coordinator, so that even a short one measures the recovery.
+        var kills = new List<CoordinatorKill>();
+        var killCoordinator = new FaultChoice(
+            CoordinatorKillFault.Name, "", (_, random) => new CoordinatorKillFault(http, random.Below(fleet.Count), kills), Times: 4);
+        var nemesis = new Nemesis(fleet, [killCoordinator, .. choices], options.Seed, log) { First = killCoordinator };
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var load = Task.WhenAll(Enumerable.Range(0, Clients)
+            .Select(i => new BankClient(http, fleet.Count, new Prng(options.Seed + 1_000 + (ulong)i), usesTokens: i % 2 == 0))
+            .Select(client => client.Run(stop.Token))
+            .Append(Audit(http, fleet.Count, new Prng(options.Seed + 2_000), stop.Token)));
+        try
+        {
+            await nemesis.Run(TimeSpan.FromMinutes(options.Minutes), cancel);
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await load;
+        }
+
+        log("rest       load has ended; reading and writing every account through every node");
+        List<string> findings = [.. nemesis.Findings];
+        try
+        {
+            await UseEveryAccount(http, fleet.Count, new Prng(options.Seed + 3_000), cancel);
+        }
+        catch (ChaosException timeout)
+        {
+            findings.Add(timeout.Message);
+        }
+
+        for (var node = 0; node < fleet.Count; node++)
+            if (await fleet.Terminate(node) is not 0 and var code)
+                findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
+        await File.WriteAllLinesAsync(
+            Path.Combine(options.Histories, "transactions.jsonl"),
+            http.History.Select(static operation => JsonSerializer.Serialize(operation, ConsistentReport.HistoryFormat)),
+            cancel);
+        var report = BankReport.Of(http.History, BankHttp.Accounts, kills);
+        return report with
+        {
+            Seed = options.Seed,
+            Where = bed.Description,
+            Faults = [.. nemesis.Windows.Select(static window => window.Kind)],
+            Findings = [.. report.Findings, .. findings, .. http.UnexpectedResponses.Take(10)],
+        };
+    }
+
+    // Reads begin at a fixed rate, so that the share of failures does not depend on how fast a read fails.
+    private static async Task Audit(BankHttp http, int nodes, Prng random, CancellationToken stop)
+    {
+        var reads = new List<Task>();
+        while (!stop.IsCancellationRequested)
+        {
+            reads.Add(http.Read(random.Below(nodes), BankHttp.Accounts));
+            await Task.Delay(AuditPeriod, CancellationToken.None);
+        }
+
+        await Task.WhenAll(reads);
+    }
+
+    private static async Task UseEveryAccount(BankHttp http, int nodes, Prng random, CancellationToken cancel)
+    {
+        var client = new BankClient(http, nodes, random, usesTokens: true);
+        for (var node = 0; node < nodes; node++)
+        {
+            await Fleet.Until(
+                () => client.Transfer(node, BankHttp.Accounts),
+                $"without faults, a transfer between all accounts still fails at {Testbed.NameOf(node)}", cancel);
+        }
+    }
+}
