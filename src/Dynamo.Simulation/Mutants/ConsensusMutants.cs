@@ -100,14 +100,6 @@ internal sealed class MoveWithoutBallots : ConsensusMutant
         : message;
 }
 
-internal sealed class CopyFromOneSource : ConsensusMutant
-{
-    // One active voter is a sufficient source, but one voter of the previous epoch is not.
-    protected override Message Alter(NodeId from, NodeId to, Message message) => message is RowsReply { Report.IsSource: true } reply
-        ? reply with { Report = reply.Report with { Role = GroupRole.Active } }
-        : message;
-}
-
 internal sealed class TrustNewVoter : ConsensusMutant
 {
     protected override Message Alter(NodeId from, NodeId to, Message message) =>

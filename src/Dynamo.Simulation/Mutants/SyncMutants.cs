@@ -72,3 +72,25 @@ internal sealed class TrustCopiedRow : LaggingVoterMutant
             ? Grant(read.Id, copied)
             : null;
 }
+
+internal sealed class CopyFromOneSource : LaggingVoterMutant
+{
+    // The sources that are up to date would soon hide the bug, so their prepares, and requests to them, are lost too.
+    protected override bool Drops(NodeId to, Message message) => message switch
+    {
+        PageGet get => IsHidden(to, get.Configuration),
+        RowsGet get => IsHidden(to, get.Configuration),
+        PaxosPrepare prepare => ReportOf(to, prepare.Key)?.Configuration is { } next && next.Epoch == prepare.Ballot.Epoch
+            && (IsHidden(to, next) || IsHidden(next.Voters[(int)(prepare.Ballot.Value & 15)].Node, next)),
+        _ => IsMissed(to, message, static epoch => epoch == 1),
+    };
+
+    // One active voter is a sufficient source, but one voter of the previous epoch is not.
+    protected override Message Alter(NodeId from, NodeId to, Message message) =>
+        message is RowsReply { Report.IsSource: true } reply
+            ? reply with { Report = reply.Report with { Role = GroupRole.Active } }
+            : message;
+
+    private bool IsHidden(NodeId source, GroupConfiguration next) =>
+        !Simulator.Healed && next.Sources is [_, var behind, _, ..] && source != behind && next.Sources.Contains(source);
+}
