@@ -55,4 +55,26 @@ public static class DynamoClientExtensions
         this IDynamoClient client, string bucket, IEnumerable<KeyValuePair<string, T>> values,
         CancellationToken cancellationToken) =>
         client.WriteManyAsync(bucket, values, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TransactAsync"/>
+    public static Task TransactAsync(
+        this IDynamoClient client, IEnumerable<(string Bucket, string Key)> keys, Action<ITransactionContext> body,
+        CancellationToken cancellationToken) =>
+        client.TransactAsync(keys, body, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TransactAsync{TResult}"/>
+    public static Task<TResult> TransactAsync<TResult>(
+        this IDynamoClient client, IEnumerable<(string Bucket, string Key)> keys,
+        Func<ITransactionContext, TResult> body, CancellationToken cancellationToken) =>
+        client.TransactAsync(keys, body, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.TryCommitAsync"/>
+    public static Task<TransactionResult> TryCommitAsync(
+        this IDynamoClient client, DynamoTransaction transaction, CancellationToken cancellationToken) =>
+        client.TryCommitAsync(transaction, null, cancellationToken);
+
+    /// <inheritdoc cref="IDynamoClient.ReadTogetherAsync"/>
+    public static Task<IDynamoSnapshot> ReadTogetherAsync(
+        this IDynamoClient client, IEnumerable<(string Bucket, string Key)> keys, CancellationToken cancellationToken) =>
+        client.ReadTogetherAsync(keys, null, cancellationToken);
 }

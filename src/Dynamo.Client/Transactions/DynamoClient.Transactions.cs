@@ -34,9 +34,9 @@ public sealed partial class DynamoClient
             var outcome = await call.Commit(actions, tokens, cancellationToken).ConfigureAwait(false);
             if (outcome is Committed) return new TransactionResult([]);
             if (outcome is not Canceled canceled) throw new DynamoException(actions[0].Key, outcome);
-            var failed = canceled.Failures.Where(static failure => failure.Reason != CancelReason.Conflict).ToList();
-            if (failed.Count > 0)
-                return new TransactionResult([.. failed.Select(f => (items[f.Index].Bucket, items[f.Index].Key))]);
+            var failed = canceled.Failures.Where(static failure => failure.Reason != CancelReason.Conflict)
+                .Select(failure => new FailedKey(items[failure.Index].Bucket, items[failure.Index].Key)).ToList();
+            if (failed.Count > 0) return new TransactionResult(failed);
             if (!await call.BackOff(cancellationToken).ConfigureAwait(false)) throw Failure(actions, canceled);
         }
     }

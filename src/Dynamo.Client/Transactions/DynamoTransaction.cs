@@ -121,8 +121,13 @@ public sealed class TransactionItem
 
 /// <summary>The result of a transaction whose outcome is known.</summary>
 /// <param name="FailedKeys">The keys whose conditions were found not to hold; empty if it has committed.</param>
-public sealed record TransactionResult(IReadOnlyList<(string Bucket, string Key)> FailedKeys)
+public sealed record TransactionResult(IReadOnlyList<FailedKey> FailedKeys)
 {
     /// <summary>Whether every condition held and every change was applied. Otherwise nothing was changed.</summary>
     public bool IsApplied => FailedKeys.Count == 0;
 }
+
+/// <summary>A key whose condition did not hold, named as in the transaction.</summary>
+/// <param name="Bucket">The bucket.</param>
+/// <param name="Key">The key.</param>
+public sealed record FailedKey(string Bucket, string Key);

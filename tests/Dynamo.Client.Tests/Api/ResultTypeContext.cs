@@ -19,6 +19,7 @@ namespace Dynamo.Client.Tests.Api;
 [JsonSerializable(typeof(DynamoPage<string>))]
 [JsonSerializable(typeof(DynamoPage<DynamoEntry<string>>))]
 [JsonSerializable(typeof(ConditionalResult))]
+[JsonSerializable(typeof(TransactionResult))]
 [JsonSerializable(typeof(ReindexProgress))]
 [JsonSerializable(typeof(WatchEvent))]
 [JsonSerializable(typeof(WatchedValue<string>))]
@@ -38,4 +39,8 @@ namespace Dynamo.Client.Tests.Api;
 [JsonSerializable(typeof(BadRequest))]
 [JsonSerializable(typeof(Overloaded))]
 [JsonSerializable(typeof(NotReady))]
+[JsonSerializable(typeof(Committed))]
+[JsonSerializable(typeof(Canceled))]
+[JsonSerializable(typeof(TokenReused))]
+[JsonSerializable(typeof(KeySnapshot))]
 internal sealed partial class ResultTypeContext : JsonSerializerContext;

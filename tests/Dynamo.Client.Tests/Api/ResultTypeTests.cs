@@ -69,6 +69,11 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
         Assert.Contains("Timed out", new WriteAnswer(Alice, Failure).ToString(), StringComparison.Ordinal);
 
     [Fact]
+    public void A_failed_transaction_serializes_its_keys() => Assert.Equal(
+        """{"failedKeys":[{"bucket":"b","key":"k"}],"isApplied":false}""",
+        Json(new TransactionResult([new FailedKey("b", "k")])));
+
+    [Fact]
     public void A_key_round_trips_through_JSON()
     {
         Assert.Equal("""{"bucket":"carts","name":"alice"}""", Json(Alice));
@@ -121,11 +126,12 @@ public sealed class ResultTypeTests(SharedCluster shared) : IClassFixture<Shared
 
     private static string Json<T>(T value) => JsonSerializer.Serialize(value, JsonSerializerOptions.Web);
 
+    // A snapshot is left out because it has no data of its own: the caller chooses the type of each value.
     private static List<Type> ResultTypes() =>
     [
         .. Apis.SelectMany(static api => api.GetMethods()).Select(static method => method.ReturnType)
             .Where(static type => type.IsGenericType).SelectMany(DynamoTypesIn)
-            .Concat([typeof(DynamoReply), typeof(DynamoException), .. Outcomes()]).Distinct(),
+            .Concat([typeof(DynamoReply), typeof(DynamoException), .. Outcomes()]).Except([typeof(IDynamoSnapshot)]),
     ];
 
     private static IEnumerable<Type> Outcomes() =>

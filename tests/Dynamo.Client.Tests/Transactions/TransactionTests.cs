@@ -110,7 +110,7 @@ public sealed class TransactionTests(ConsistentCluster shared) : IClassFixture<C
         var old = (await client.TryCreateAsync(_bucket, "old", 1)).Version!;
 
         var failed = await client.TryCommitAsync(With(stale));
-        Assert.Equal([(_bucket, "checked")], failed.FailedKeys);
+        Assert.Equal([new FailedKey(_bucket, "checked")], failed.FailedKeys);
         Assert.Equal(["checked", "old"], await client.ListKeysAsync(_bucket).Order().ToListAsync());
 
         Assert.True((await client.TryCommitAsync(With(current))).IsApplied);
