@@ -22,7 +22,7 @@ public static class EventNames
     public const string StoreRecovered = "store_recovered";
     public const string StoreReplayed = "store_replayed";
     public const string StoreEngineChanged = "store_engine_changed";
-    internal const string StoreEncryption = "store_encryption";
+    public const string StoreEncryption = "store_encryption";
     public const string HintsRefused = "hints_refused";
     public const string RecordDamaged = "record_damaged";
     /// <summary>A corrupt record was replaced by an intact copy.</summary>

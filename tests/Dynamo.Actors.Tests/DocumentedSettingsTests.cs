@@ -27,8 +27,8 @@ public sealed class DocumentedSettingsTests
         Assert.All(named, static n => Assert.True(Known.HasPath(n.Setting) || IsFile(n.Setting), $"{n.File} names {n.Setting}, which is not a setting"));
     }
 
-    // node.log and storage.error are file names that look like settings.
-    private static bool IsFile(string name) => name[(name.LastIndexOf('.') + 1)..] is "conf" or "db" or "log" or "error";
+    // node.log, cluster.json and storage.error are file names that look like settings.
+    private static bool IsFile(string name) => name[(name.LastIndexOf('.') + 1)..] is "conf" or "db" or "json" or "log" or "error";
 
     private static string Here([CallerFilePath] string here = "") => Path.GetDirectoryName(here)!;
 }

@@ -96,7 +96,9 @@ public sealed class RingTests : NodeTestKit
         Assert.All(await Task.WhenAll(settings), static error => Assert.Equal("", error));
         Assert.NotEqual("", await rejected);
         Assert.All(Enumerable.Range(0, 100), i => Assert.Equal(changed, Wiring.View!.PropertiesOf($"tenant{i}")));
-        var gossiped = (ToNodes)Probe(Wiring.Actors.Peers).FishForMessage(static m => m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState));
+        // Periodic gossip from before the batch has no properties.
+        var gossiped = (ToNodes)Probe(Wiring.Actors.Peers).FishForMessage(static m =>
+            m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState { Properties.Count: > 0 }));
         Assert.Equal([Node2, Node3], gossiped.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
     }
 
