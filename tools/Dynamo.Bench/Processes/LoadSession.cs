@@ -27,14 +27,14 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     /// <summary>Writes all keys that the options describe.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
     public async Task Preload(string options, CancellationToken cancel) =>
-        ThrowIfFailed(await Run(name, $"{options} --mix get", 1, preloads: true, cancel));
+        await Prepare($"{options} --mix get", 1, preloads: true, cancel);
 
     /// <summary>Runs the given loads unmeasured, dividing the warm-up time among them.</summary>
     /// <exception cref="BenchException">A request failed or a process exited.</exception>
     public async Task WarmUp(IReadOnlyList<string> loads, CancellationToken cancel)
     {
         foreach (var options in loads)
-            ThrowIfFailed(await Run(name, options, Math.Max(1, env.WarmUp / loads.Count), cancel));
+            await Prepare(options, Math.Max(1, env.WarmUp / loads.Count), preloads: _loads == 0, cancel);
     }
 
     /// <summary>Measures a load, given as space-separated options of the load generator.</summary>
@@ -49,6 +49,16 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     /// <remarks>The first load of a session writes all keys before it starts.</remarks>
     public Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel) =>
         Run(sampleName, options, seconds, preloads: _loads == 0, cancel);
+
+    // On a slow machine, nodes shed load until their code has been compiled. The last attempt must be clean.
+    private async Task Prepare(string options, int seconds, bool preloads, CancellationToken cancel)
+    {
+        const int MaxAttempts = 3;
+        var sample = await Run(name, options, seconds, preloads, cancel);
+        for (var attempt = 1; attempt < MaxAttempts && sample.Errors.ContainsKey("Overloaded"); attempt++)
+            sample = await Run(name, options, seconds, preloads, cancel);
+        ThrowIfFailed(sample);
+    }
 
     private void ThrowIfFailed(Sample warmUp)
     {
