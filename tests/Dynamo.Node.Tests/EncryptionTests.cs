@@ -53,12 +53,14 @@ public sealed class EncryptionTests : IAsyncLifetime
         await WriteThroughHttp();
         await WriteThroughProtocolBuffers();
         await WriteThroughClient();
-        await Eventually("the plaintext node has stored every marker", () => Found(_nodes.Folder(1)).SetEquals(_markers));
+        await Eventually("the plaintext node has stored every marker", () =>
+            Found(_nodes.Folder(1)).SetEquals(_markers));
         Assert.Empty(Found(_nodes.Folder(0)));
         Assert.Empty(Found(At("tmp")));
         await CheckReports();
 
-        Assert.Contains("--encryption-key-file", await Run(1, "backup", "--all", "--to", At("all"), "--url", _nodes.Url(0)));
+        Assert.Contains("--encryption-key-file",
+            await Run(1, "backup", "--all", "--to", At("all"), "--url", _nodes.Url(0)));
         await Run(0, "backup", "--all", "--to", At("all"), "--url", _nodes.Url(0), "--encryption-key-file", KeyFile);
         await Run(0, "backup", "node1", "--to", At("one"), "--url", _nodes.Url(0));
         Assert.Empty(Found(At("all/node1")));
@@ -112,7 +114,8 @@ public sealed class EncryptionTests : IAsyncLifetime
         Assert.Contains($"Encrypted with key {id}: node1. Not encrypted: node2.", status.Output);
         await Eventually("the overview has the other node's key id", async () =>
             (await _nodes.Admin(1, "/admin/overview"))?.GetProperty("nodes").EnumerateArray()
-                .Select(static node => node.TryGetProperty("encryption_key_id", out var found) ? found.GetString() : "unknown")
+                .Select(static node =>
+                    node.TryGetProperty("encryption_key_id", out var found) ? found.GetString() : "unknown")
                 .SequenceEqual([id, null]) == true);
 
         await File.WriteAllTextAsync(At("node.conf"), $$"""
@@ -124,7 +127,8 @@ public sealed class EncryptionTests : IAsyncLifetime
             }
             """);
         var doctor = await Run(
-            1, "doctor", "--config", At("node.conf"), "--node-program", NodeProcesses.Program, "--url", _nodes.Url(0), "--json");
+            1, "doctor", "--config", At("node.conf"), "--node-program", NodeProcesses.Program,
+            "--url", _nodes.Url(0), "--json");
         Assert.Contains($"is encrypted with key {id}, but no key file is configured", doctor);
         Assert.Contains($"Encrypted with key {id}: node1. Not encrypted: node2.", doctor);
     }
@@ -138,7 +142,8 @@ public sealed class EncryptionTests : IAsyncLifetime
         await Send(HttpMethod.Put, $"{bucket}/keys/{Marker("http-key")}", indexed);
         var large = string.Concat(Enumerable.Repeat(Marker("large-value"), 20_000));
         await Send(HttpMethod.Put, $"{bucket}/keys/{Marker("large-key")}", new StringContent(large));
-        await Send(HttpMethod.Put, $"/buckets/{Marker("configured-bucket")}/props", JsonContent.Create(new { props = new { r = 1 } }));
+        await Send(HttpMethod.Put, $"/buckets/{Marker("configured-bucket")}/props",
+            JsonContent.Create(new { props = new { r = 1 } }));
 
         var type = Marker("consistent-type");
         await Eventually("the cluster accepts CRDTs and consistent keys", async () =>
@@ -150,7 +155,8 @@ public sealed class EncryptionTests : IAsyncLifetime
                 new Uri($"{_nodes.Url(0)}/types/{type}/buckets/{Marker("consistent-bucket")}/keys/{Marker("consistent-key")}"), value);
             return put.IsSuccessStatusCode;
         });
-        await Send(HttpMethod.Post, $"/buckets/{Marker("counter-bucket")}/counters/{Marker("counter-key")}", new StringContent("1"));
+        await Send(HttpMethod.Post, $"/buckets/{Marker("counter-bucket")}/counters/{Marker("counter-key")}",
+            new StringContent("1"));
         await Send(
             HttpMethod.Post, $"/buckets/{Marker("set-bucket")}/datatypes/{Marker("set-key")}",
             JsonContent.Create(new { add = Marker("set-element") }));
@@ -171,15 +177,18 @@ public sealed class EncryptionTests : IAsyncLifetime
 
         byte[] Text(int number, string name) => Field(number, Encoding.UTF8.GetBytes(Marker(name)));
 
-        static byte[] Field(int number, ReadOnlySpan<byte> bytes) => [(byte)((number << 3) | 2), (byte)bytes.Length, .. bytes];
+        static byte[] Field(int number, ReadOnlySpan<byte> bytes) =>
+            [(byte)((number << 3) | 2), (byte)bytes.Length, .. bytes];
     }
 
     private async Task WriteThroughClient()
     {
         using var system = ActorSystem.Create("writers");
-        await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = [$"127.0.0.1:{_nodes.RemotePort(0)}"] });
+        await using var client =
+            DynamoClient.Start(system, new DynamoClientOptions { Contacts = [$"127.0.0.1:{_nodes.RemotePort(0)}"] });
         await client.WriteAsync(Marker("client-bucket"), Marker("client-key"), Marker("client-value"));
-        await client.Actor.Ask<DynamoReply>(new Put(Marker("actor-bucket"), Marker("actor-key"), Marker("actor-value")), DefaultLimit);
+        await client.Actor.Ask<DynamoReply>(new Put(Marker("actor-bucket"), Marker("actor-key"), Marker("actor-value")),
+            DefaultLimit);
     }
 
     private async Task Send(HttpMethod method, string path, HttpContent content)
@@ -202,7 +211,8 @@ public sealed class EncryptionTests : IAsyncLifetime
         foreach (var path in Directory.GetFiles(folder, "*", SearchOption.AllDirectories))
         {
             if (Path.GetFileName(path) == "lock" && _nodes.Alive.Any()) continue;
-            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var file =
+                new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             using var reader = new StreamReader(file, Encoding.Latin1, detectEncodingFromByteOrderMarks: false);
             var text = reader.ReadToEnd();
             found.UnionWith(_markers.Where(marker => text.Contains(marker, StringComparison.Ordinal)));
@@ -222,5 +232,6 @@ public sealed class EncryptionTests : IAsyncLifetime
 
     private static string NewKey() => RandomNumberGenerator.GetHexString(64, lowercase: true);
 
-    private static string IdOf(string key) => Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)))[..16];
+    private static string IdOf(string key) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(key)))[..16];
 }

@@ -19,7 +19,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         using var crashed = Data.AfterCrashOf(engine);
         engine.Dispose();
 
-        Assert.Equal(isEncrypted ? [] : ["store.db-redo0", "store.db-wal"], Revealing(crashed.Path).Except(["store.db"]));
+        Assert.Equal(
+            isEncrypted ? [] : ["store.db-redo0", "store.db-wal"], Revealing(crashed.Path).Except(["store.db"]));
         Assert.Equal(isEncrypted ? [] : ["store.db"], Revealing(Data.Path));
         AssertWhole(options with { Folder = crashed.Path });
         AssertWhole(options);
@@ -35,7 +36,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         var other = KeyFile.NewKey();
         using var wrong = new KeyFile(other);
 
-        Assert.Contains($"encrypted with key {KeyFile.IdOf(FirstKey)}, but no key file is configured", ErrorOf(crashed.Options));
+        Assert.Contains($"encrypted with key {KeyFile.IdOf(FirstKey)}, but no key file is configured",
+            ErrorOf(crashed.Options));
         Assert.Contains(
             $"key {KeyFile.IdOf(FirstKey)}, which is not in {wrong.Path}. That file has the keys {KeyFile.IdOf(other)}.",
             ErrorOf(crashed.Options with { EncryptionKeyFile = wrong.Path }));
@@ -83,7 +85,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         var wrapped = Files.ReadKey()!;
         if (damage == "key removed") File.Delete(Files.Path);
         else if (damage == "key emptied") File.WriteAllText(Files.Path, "");
-        else if (damage == "key altered") (wrapped with { Hex = string.Concat(wrapped.Hex.Reverse()) }).Write(Files.Path);
+        else if (damage == "key altered")
+            (wrapped with { Hex = string.Concat(wrapped.Hex.Reverse()) }).Write(Files.Path);
         else File.Delete(Files.Encrypted);
         var before = Snapshot(Data.Path);
 
@@ -120,7 +123,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
             Keys.Write(next, FirstKey);
             await Eventually("the key is rewrapped", () => engine.EncryptionKeyId == KeyFile.IdOf(next));
             using var after = Data.AfterCrashOf(engine);
-            Assert.Equal(["store.db"], Snapshot(after.Path).Except(Snapshot(before.Path)).Select(static f => f.Split(' ')[0]));
+            Assert.Equal(["store.db"],
+                Snapshot(after.Path).Except(Snapshot(before.Path)).Select(static f => f.Split(' ')[0]));
             AssertWhole(engine);
             // A crash before the rename leaves the old form, which the same key file opens.
             File.WriteAllText(before.Database + ".new", "encryption=1\nkey-");
@@ -141,7 +145,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         var next = KeyFile.NewKey();
         var obstacle = Directory.CreateDirectory(Files.Path + ".new");
         Keys.Write(next, FirstKey);
-        await Eventually("the failure is reported", () => Events.Any(static e => e.Message.Contains("cannot be rewrapped")));
+        await Eventually("the failure is reported", () =>
+            Events.Any(static e => e.Message.Contains("cannot be rewrapped")));
         Assert.Equal(KeyFile.IdOf(FirstKey), engine.EncryptionKeyId);
 
         obstacle.Delete();
@@ -156,7 +161,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         CompactedStore.Write(Data.Path, Keys.Path);
         var whole = File.ReadAllBytes(Files.Encrypted);
         var random = new Prng(1);
-        var offsets = Enumerable.Range(0, whole.Length / 4096).Select(page => (page * 4096) + 24 + random.Below(4096 - 24));
+        var offsets =
+            Enumerable.Range(0, whole.Length / 4096).Select(page => (page * 4096) + 24 + random.Below(4096 - 24));
         foreach (var offset in Enumerable.Range(0, 32).Concat(offsets))
         {
             File.WriteAllBytes(Files.Encrypted, whole);
@@ -201,7 +207,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
         Assert.Empty(Revealing(Data.Path));
         Assert.NotNull(EncryptedFiles.In(report.DamagedFiles).Unlock(OperatorKeys.Read(Keys.Path)));
         using var salvaged = SqliteEngine.Open(Encrypted);
-        Assert.Equal(Enumerable.Range(1, 299).Select(MarkedRecord), salvaged.Scan(P0, null, 1000).Select(static row => row.Stored));
+        Assert.Equal(Enumerable.Range(1, 299).Select(MarkedRecord),
+            salvaged.Scan(P0, null, 1000).Select(static row => row.Stored));
     }
 
     [Fact]
@@ -239,7 +246,8 @@ public sealed class EncryptedStoreTests : EncryptionFixture
     {
         using var engine = SqliteEngine.Open(Encrypted with { RowCacheBytes = 0 });
         engine.Store(Put(KeyOf(1), Stored(1)), Put(KeyOf(2), Stored(2)));
-        using (var log = new RedoFile(Files.Encrypted, 0)) log.Write("altered"u8, RedoFrame.HeaderBytes + AesMessage.NonceBytes);
+        using (var log = new RedoFile(Files.Encrypted, 0))
+            log.Write("altered"u8, RedoFrame.HeaderBytes + AesMessage.NonceBytes);
 
         Assert.Equal(StoreReadStatus.Corrupt, engine.Read(P0, KeyOf(1)).Status);
         Assert.Equal(Stored(2), engine.Read(P0, KeyOf(2)).Stored);

@@ -25,7 +25,8 @@ internal abstract class TransactionMutant : ConsensusMutant
     protected virtual ConsistentOperation OnCall(NodeId coordinator, ConsistentCall call) => call.Operation;
 
     /// <summary>Returns the response that the coordinator gets, given the call as it was sent.</summary>
-    protected virtual ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) => reply;
+    protected virtual ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
+        reply;
 
     protected static bool IsRead(ConsistentCall call, ConsistentReply reply) => reply.Status == CallStatus.Done
         && call.Operation.Kind is CallKind.Read or CallKind.ReadIfAgreed or CallKind.ReadVersion;
@@ -50,7 +51,8 @@ internal sealed class LockBeforeOpen : TransactionMutant
 {
     // Other requests find no record until the first decision has created it.
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
-        call.Operation.Kind == CallKind.Read && IsRecord(call.Key) && TransactionRecord.Of(reply.Record)?.State == TransactionState.Open
+        call.Operation.Kind == CallKind.Read && IsRecord(call.Key)
+            && TransactionRecord.Of(reply.Record)?.State == TransactionState.Open
             ? reply with { Record = Record.Empty }
             : reply;
 }
@@ -63,7 +65,8 @@ internal sealed class ReadPastIntent : TransactionMutant
 
 internal sealed class TrustFinishedRecord : TransactionMutant
 {
-    private readonly Dictionary<(NodeId Coordinator, RequestId Id), List<(Key Key, Record Row, bool IsObsolete)>> _locked = [];
+    private readonly Dictionary<(NodeId Coordinator, RequestId Id), List<(Key Key, Record Row, bool IsObsolete)>>
+        _locked = [];
 
     // The row is read just before the intent is applied, and the record well after that.
     public override long DelayOf(Message message) => message switch
@@ -97,7 +100,8 @@ internal sealed class DiscardWithoutAbort : TransactionMutant
 
     protected override ConsistentOperation OnCall(NodeId coordinator, ConsistentCall call)
     {
-        if (call.Operation.Intent is { RecordKey: { } record } intent) _pendingSince.TryAdd((record, intent.Base), Simulator.Now);
+        if (call.Operation.Intent is { RecordKey: { } record } intent)
+            _pendingSince.TryAdd((record, intent.Base), Simulator.Now);
         return call.Operation;
     }
 
@@ -122,7 +126,8 @@ internal sealed class DiscardAfterTimeout : TransactionMutant
 internal sealed class CancelUnknownCommit : TransactionMutant
 {
     public override Outcome OnReply(NodeId coordinator, RequestId id, Outcome outcome) =>
-        outcome is Unavailable { MayTakeEffect: true } or TimedOut { MayTakeEffect: true } && Steps.IsCommit(coordinator, id)
+        outcome is Unavailable { MayTakeEffect: true } or TimedOut { MayTakeEffect: true }
+            && Steps.IsCommit(coordinator, id)
             ? new Canceled([])
             : outcome;
 }
@@ -139,7 +144,8 @@ internal sealed class FinishBeforeApply(Prng random) : TransactionMutant
 {
     // The coordinator takes the response to the read for that to its Apply.
     protected override ConsistentOperation OnCall(NodeId coordinator, ConsistentCall call) =>
-        Steps.StepOf(coordinator, call) == TransactionStep.Apply && random.Chance(0.1) ? ConsistentOperation.Read : call.Operation;
+        Steps.StepOf(coordinator, call) == TransactionStep.Apply && random.Chance(0.1)
+            ? ConsistentOperation.Read : call.Operation;
 }
 
 internal sealed class SkipCheckLocks : TransactionMutant
@@ -180,7 +186,8 @@ internal sealed class ReapLockedTombstone : LostIntentMutant
     {
         _firstRead.TryAdd((key, row.Intent!.Id), Simulator.Now);
         return row.IsDeleted
-            && Simulator.Now > _firstRead[(key, row.Intent.Id)] + Simulator.Environment.Settings.ReapAfter.TotalMicroseconds;
+            && Simulator.Now > _firstRead[(key, row.Intent.Id)]
+                + Simulator.Environment.Settings.ReapAfter.TotalMicroseconds;
     }
 }
 
@@ -270,5 +277,6 @@ internal sealed class IgnoreToken : Mutant
     private readonly HashSet<TransactionToken> _used = [];
 
     public override ClientRequest OnRequest(ClientRequest request) =>
-        request is CommitRequest { Token: { } token } commit && !_used.Add(token) ? commit with { Token = null } : request;
+        request is CommitRequest { Token: { } token } commit && !_used.Add(token)
+            ? commit with { Token = null } : request;
 }

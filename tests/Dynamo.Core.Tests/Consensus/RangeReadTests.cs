@@ -56,11 +56,15 @@ public class RangeReadTests
             {
                 0 => (SortRange.WithPrefix(from), model.Where(key => key.StartsWith(low, StringComparison.Ordinal))),
                 1 => (new SortRange(from, null), model.Where(key => string.CompareOrdinal(key, low) >= 0)),
-                _ => (new SortRange(from, to), model.Where(key => string.CompareOrdinal(key, low) >= 0 && string.CompareOrdinal(key, high) < 0)),
+                _ => (new SortRange(from, to),
+                    model.Where(key => string.CompareOrdinal(key, low) >= 0 && string.CompareOrdinal(key, high) < 0)),
             };
             var isDescending = random.Chance(0.5);
-            var items = ReadAll(c, c.Node(random.Below(4)), range with { IsDescending = isDescending }, 1 + random.Below(12));
-            Assert.Equal(isDescending ? expected.Reverse() : expected, items.Select(static item => Convert.ToHexString(item.Key.SortKey)));
+            var items =
+                ReadAll(c, c.Node(random.Below(4)), range with { IsDescending = isDescending }, 1 + random.Below(12));
+            Assert.Equal(
+                isDescending ? expected.Reverse() : expected,
+                items.Select(static item => Convert.ToHexString(item.Key.SortKey)));
         }
 
         byte[] AnySortKey() => [.. Enumerable.Range(0, random.Below(4)).Select(_ => (byte)(random.Below(4) + 254))];
@@ -90,7 +94,8 @@ public class RangeReadTests
         c.Put(c.Node(0), "old", Item("a"));
         c.Put(c.Node(0), "old", Item("b"));
         c.Expect<Stored>(Write("brief", key: Item("d"), ttl: TimeSpan.FromMilliseconds(10)));
-        var commit = Commit(Put(Item("a"), "new"), new TransactionAction(Item("b"), ActionKind.Delete), Put(Item("c"), "new"));
+        var commit =
+            Commit(Put(Item("a"), "new"), new TransactionAction(Item("b"), ActionKind.Delete), Put(Item("c"), "new"));
 
         var paused = c.PauseAt(commit, IsDecision);
         Assert.Equal(["a=old", "b=old"], ReadAll(c, c.Node(1), SortRange.All, 10).Select(Show));
@@ -110,7 +115,8 @@ public class RangeReadTests
         for (var i = 0; i < 300; i++) c.Put(c.Node(0), i < 290 ? "v" : new string('v', 400_000), Item($"{i:000}"));
         c.Run(0.1);
 
-        var sent = c.Capture(() => Assert.Equal(100, c.Expect<RangePage>(new RangeReadRequest(Partition, SortRange.All, 100)).Items.Length));
+        var sent = c.Capture(() =>
+            Assert.Equal(100, c.Expect<RangePage>(new RangeReadRequest(Partition, SortRange.All, 100)).Items.Length));
 
         Assert.Equal(100, Assert.Single(sent.OfType<RangeCheck>()).Count);
         Assert.Equal(RangeCheckResult.Same, Assert.Single(sent.OfType<RangeCheckReply>()).Result);
@@ -133,7 +139,8 @@ public class RangeReadTests
         c.Cluster.Kill(c.Node(0));
         Assert.Single(ReadAll(c, c.Node(2), SortRange.All, 10));
         c.Cluster.Kill(c.Node(1));
-        Assert.True(c.Cluster.Execute(c.Node(2), new RangeReadRequest(Partition, SortRange.All, 10)) is Unavailable or TimedOut);
+        Assert.True(c.Cluster.Execute(c.Node(2), new RangeReadRequest(Partition, SortRange.All, 10))
+            is Unavailable or TimedOut);
     }
 
     [Fact]
@@ -147,13 +154,16 @@ public class RangeReadTests
         var watch = new WatchConsumer(c.Cluster, at, prefix: "p/", bucket);
         c.Put(at, "plain", KeyOf("p/plain"));
 
-        c.Expect<Committed>(Commit(new TransactionAction(Item("s"), ActionKind.Put, Value: ValueOf("v").WithIndex("tag_bin", "x"))));
+        c.Expect<Committed>(Commit(
+            new TransactionAction(Item("s"), ActionKind.Put, Value: ValueOf("v").WithIndex("tag_bin", "x"))));
 
         Assert.Equal(["p/s"], watch.Drain(at));
         Assert.Equal(["702F73"], Listed(bucket));
         Assert.Equal(["62", "FD62"], Listed(TypedBucket.OfType(ConsistentCluster.Type)));
-        Assert.Single(c.Expect<Matches>(new FindRequest(new IndexRange(bucket, "tag_bin", "x"u8.ToArray(), "x"u8.ToArray()), 10)).Places);
-        Assert.Single(c.Expect<Matches>(new FindRequest(new IndexRange(bucket, IndexField.Bucket, default, default), 10)).Places);
+        Assert.Single(c.Expect<Matches>(new FindRequest(
+            new IndexRange(bucket, "tag_bin", "x"u8.ToArray(), "x"u8.ToArray()), 10)).Places);
+        Assert.Single(
+            c.Expect<Matches>(new FindRequest(new IndexRange(bucket, IndexField.Bucket, default, default), 10)).Places);
         var table = c.Cluster.Machine(c.Node(2)).View!.Buckets;
         Assert.False(table.PropertiesOf(A.Bucket).Watch);
         Assert.Contains(bucket, table.Entries.Keys);
@@ -163,13 +173,15 @@ public class RangeReadTests
         {
             var pages = c.Cluster.Begin(at, new ListRequest(name));
             c.RunUntil(() => pages is [.., Listing { Last: true }]);
-            return pages.Cast<Listing>().SelectMany(static page => page.Names).Select(static n => Convert.ToHexString(n.Span)).Order();
+            return pages.Cast<Listing>().SelectMany(static page => page.Names)
+                .Select(static n => Convert.ToHexString(n.Span)).Order();
         }
     }
 
     private static Key Item(string sortKey) => Key.OfSorted(ConsistentCluster.Type, "b", "p", sortKey);
 
-    private static string Show(KeyedValue item) => $"{Encoding.UTF8.GetString(item.Key.SortKey)}={VirtualCluster.Texts(item.Found).Single()}";
+    private static string Show(KeyedValue item) =>
+        $"{Encoding.UTF8.GetString(item.Key.SortKey)}={VirtualCluster.Texts(item.Found).Single()}";
 
     private static List<KeyedValue> ReadAll(ConsistentCluster c, NodeId at, SortRange range, int limit)
     {
