@@ -1,0 +1,45 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>One call of the DynamoDB API: its request, its response, and the node that serves it.</summary>
+/// <remarks>
+/// An operation reads <see cref="Request"/>, calls <see cref="RequestReader.ThrowIfInvalid"/>, does its work, and
+/// writes the members of <see cref="Response"/>. If it throws <see cref="ApiException"/>, whatever it has written is
+/// discarded. The request's JSON elements are valid only until the operation's task completes.
+/// </remarks>
+internal sealed class ApiCall(DynamoDbService service, RequestReader request, Utf8JsonWriter response)
+{
+    private static readonly TimeSpan ShortestTimeout = TimeSpan.FromMilliseconds(1);
+    private readonly long _startedAt = service.Time.GetTimestamp();
+
+    /// <summary>The state that all calls on this node share.</summary>
+    public DynamoDbService Service => service;
+
+    public INodePort Node => service.Node;
+
+    public TimeProvider Time => service.Time;
+
+    public Catalog Catalog => service.Catalog;
+
+    /// <summary>The request's top-level object.</summary>
+    public RequestReader Request => request;
+
+    /// <summary>The response, positioned inside its top-level object. It is not thread-safe.</summary>
+    public Utf8JsonWriter Response => response;
+
+    /// <summary>The region that the request was signed for, for use in ARNs.</summary>
+    public string Region { get; init; } = "us-east-1";
+
+    /// <summary>The table for metrics and traces. Set it only to the name of a table that exists.</summary>
+    public string? Table { get; set; }
+
+    /// <summary>Whether the call's deadline has passed. Every retry loop must stop then.</summary>
+    public bool IsExpired => Time.GetElapsedTime(_startedAt) >= service.RequestTimeout;
+
+    /// <summary>The time until the call's deadline, at least 1 ms. Use it as the timeout of each request.</summary>
+    public TimeSpan Remaining =>
+        service.RequestTimeout - Time.GetElapsedTime(_startedAt) is var left && left > ShortestTimeout
+            ? left
+            : ShortestTimeout;
+}

@@ -1,0 +1,79 @@
+using System.Collections.Frozen;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>An operation of the DynamoDB API, with the permission that it requires.</summary>
+internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall, Task> Run)
+{
+    private const string TargetPrefix = "DynamoDB_20120810.";
+
+    /// <summary>All supported operations.</summary>
+    public static IReadOnlyList<ApiOperation> All { get; } =
+    [
+        new("CreateTable", Right.Administer, TableOperations.CreateTable),
+        new("DescribeTable", Right.Read, TableOperations.DescribeTable),
+        new("ListTables", Right.Read, TableOperations.ListTables),
+        new("UpdateTable", Right.Administer, TableOperations.UpdateTable),
+        new("DeleteTable", Right.Administer, TableOperations.DeleteTable),
+        new("TagResource", Right.Administer, TagOperations.TagResource),
+        new("UntagResource", Right.Administer, TagOperations.UntagResource),
+        new("ListTagsOfResource", Right.Read, TagOperations.ListTagsOfResource),
+        new("UpdateTimeToLive", Right.Administer, TimeToLiveOperations.UpdateTimeToLive),
+        new("DescribeTimeToLive", Right.Read, TimeToLiveOperations.DescribeTimeToLive),
+        new("GetItem", Right.Read, ItemOperations.GetItem),
+        new("PutItem", Right.Write, ItemOperations.PutItem),
+        new("UpdateItem", Right.Write, ItemOperations.UpdateItem),
+        new("DeleteItem", Right.Write, ItemOperations.DeleteItem),
+        new("BatchGetItem", Right.Read, BatchOperations.BatchGetItem),
+        new("BatchWriteItem", Right.Write, BatchOperations.BatchWriteItem),
+        new("TransactGetItems", Right.Read, TransactionOperations.TransactGetItems),
+        new("TransactWriteItems", Right.Write, TransactionOperations.TransactWriteItems),
+        new("Query", Right.Read, QueryOperations.Query),
+        new("Scan", Right.Read, QueryOperations.Scan),
+        new("DescribeLimits", Right.Read, DescribeLimits),
+    ];
+
+    private static readonly FrozenDictionary<string, ApiOperation> ByTarget =
+        All.ToFrozenDictionary(static operation => TargetPrefix + operation.Name, StringComparer.Ordinal);
+
+    /// <summary>Returns the operation that an <c>X-Amz-Target</c> header names, or null.</summary>
+    public static ApiOperation? Find(string target) => ByTarget.GetValueOrDefault(target);
+
+    /// <summary>Returns the error for a target that <see cref="Find"/> does not know.</summary>
+    /// <remarks>The SDKs and Terraform take this error type to mean that an optional feature is absent.</remarks>
+    public static ApiException Unknown(string target)
+    {
+        var name = target[(target.LastIndexOf('.') + 1)..];
+        var message = target switch
+        {
+            "" => "The request has no X-Amz-Target header to name its operation.",
+            { Length: > 128 } => "The X-Amz-Target header does not name an operation.",
+            _ when FeatureOf(target, name) is { } feature =>
+                $"{name} is not supported: Dynamo.Akka does not implement {feature}.",
+            _ => $"The operation {target} is unknown or not supported.",
+        };
+        return new ApiException("UnknownOperationException", message);
+    }
+
+    private static string? FeatureOf(string target, string name)
+    {
+        bool Mentions(string word) => name.Contains(word, StringComparison.Ordinal);
+        if (target.StartsWith("DynamoDBStreams_", StringComparison.Ordinal) || Mentions("Kinesis")) return "streams";
+        if (Mentions("Execute")) return "PartiQL";
+        if (Mentions("GlobalTable") || Mentions("Replica")) return "global tables";
+        if (Mentions("Backup") || Mentions("Restore")) return "DynamoDB's backups; use 'dynamo backup'";
+        if (Mentions("Export") || Mentions("Import")) return "exports and imports through S3; use 'dynamo copy'";
+        if (Mentions("Endpoints")) return "endpoint discovery; configure the endpoint in the client";
+        return null;
+    }
+
+    // Capacity is not enforced. These are DynamoDB's default quotas, for tools that size their requests by them.
+    private static Task DescribeLimits(ApiCall call)
+    {
+        call.Response.WriteNumber("AccountMaxReadCapacityUnits", 80_000);
+        call.Response.WriteNumber("AccountMaxWriteCapacityUnits", 80_000);
+        call.Response.WriteNumber("TableMaxReadCapacityUnits", 40_000);
+        call.Response.WriteNumber("TableMaxWriteCapacityUnits", 40_000);
+        return Task.CompletedTask;
+    }
+}
