@@ -36,6 +36,31 @@ public abstract class EngineContract : IDisposable
         Assert.Null(Engine.Error);
     }
 
+    [Theory]
+    [InlineData(1, 4, 10)]
+    [InlineData(26, 3100, 400_000)]
+    public void The_terms_in_a_body_are_indexed_and_replaced_with_it(int count, int termBytes, int payloadBytes)
+    {
+        var key = Key.OfSorted("type", "b", "p", "s");
+        var range = new IndexRange(key.Bucket, IndexedValue.Field, default, new byte[] { byte.MaxValue });
+        foreach (var first in (int[])[0, 100])
+        {
+            byte[][] terms = [.. Enumerable.Range(first, count).Select(i => Enumerable.Repeat((byte)i, termBytes).ToArray())];
+            var stored = Siblings((ulong)first + 1, (IndexedValue.Create(terms, new byte[payloadBytes]), 0));
+            Engine.Store(Put(key, stored));
+
+            Assert.Equal(terms, Engine.ScanIndex(range, 100).Select(static row => row.Place.Term.ToArray()));
+            var outline = RecordCodec.OutlineOf(stored.Record).Siblings[0].Value!;
+            Assert.Equal(terms, IndexedValue.TermsOf(outline));
+            Assert.True(IndexedValue.PayloadOf(outline).IsEmpty);
+        }
+
+        // A body that only claims to have terms has none.
+        var malformed = new Value { ContentType = IndexedValue.ContentType, Body = new byte[] { 2, 1, 7, 9 } };
+        Engine.Store(Put(key, Siblings(200, (malformed, 0))));
+        Assert.Empty(Engine.ScanIndex(range, 100));
+    }
+
     [Fact]
     public async Task A_write_is_readable_as_soon_as_it_is_enqueued_and_after_it_is_durable()
     {

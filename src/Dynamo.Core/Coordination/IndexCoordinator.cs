@@ -46,7 +46,7 @@ internal sealed class IndexCoordinator
         (_id, _request, _view, _deadline) = (id, request, view, deadline);
         _range = request.Range.Field == IndexField.Bucket
             ? request.Range with { Field = IndexField.Keys, From = default, To = MaxKeyName } : request.Range;
-        _plan = new ListPlan(view, request.Range.Bucket);
+        _plan = NewPlan();
         _pageTimeout = replicaTimeout * 4;
     }
 
@@ -129,7 +129,7 @@ internal sealed class IndexCoordinator
         var isSame = view.Ring.Nodes.SequenceEqual(_view.Ring.Nodes) && view.Ring.OwnerIndexes.SequenceEqual(_view.Ring.OwnerIndexes);
         if (Outcome is not null || isSame) return;
         _view = view;
-        _plan = new ListPlan(view, _request.Range.Bucket);
+        _plan = NewPlan();
         Start(now, effects);
     }
 
@@ -159,6 +159,8 @@ internal sealed class IndexCoordinator
         OutlineGetReply reply => reply.Id,
         _ => default,
     };
+
+    private ListPlan NewPlan() => new(_view, _request.Range.Bucket) { QueriesAllVoters = _request.ReturnsCandidates };
 
     private RequestId NextId() => ListCoordinator.SubqueryIdOf(_id, ++_queryCount);
 
@@ -208,7 +210,8 @@ internal sealed class IndexCoordinator
     // Chooses the owners to query. Returns false if the available ones cannot give a complete result.
     private bool Plan(Instant now)
     {
-        _isPlanned = _plan.OwnersOfAll(out _planError) is { } owners && (_owners = owners).Length > 0;
+        _isPlanned = _plan.OwnersOfAll(_request.Partition, out _planError) is { } owners
+            && (_owners = owners).Length > 0;
         // Hints for a reachable owner are usually delivered soon, so repeat the survey instead of failing.
         if (_planError is NotReady) _nextSurvey = now + SurveyRetryDelay;
         else Outcome = _planError;
@@ -259,7 +262,8 @@ internal sealed class IndexCoordinator
             isAgreed &= reportedBy.Count == owners.Length;
             if (isAgreed && !isLiveCrdt && first.Ends <= now.Microseconds) continue;
             if (!Key.TryIn(_range.Bucket, first.Place.Name.Span, out var key)) continue;
-            _candidates.Add(new Candidate(first.Place, new PartitionedKey(first.Partition, key), reportedBy, IsUnverified: !isAgreed && !isLiveCrdt));
+            var isUnverified = !isAgreed && !isLiveCrdt && !_request.ReturnsCandidates;
+            _candidates.Add(new Candidate(first.Place, new PartitionedKey(first.Partition, key), reportedBy, isUnverified));
             _bytes += _candidates[^1].Bytes;
         }
     }
@@ -268,10 +272,11 @@ internal sealed class IndexCoordinator
     {
         if (_isExhausted || !HasRoom) return false;
         var left = _request.Limit - _candidates.Count;
+        var searched = _request.Partition is null ? _owners.Length : 1;
         foreach (var source in _sources.Where(static source => source.IsEmpty && !source.IsDone))
         {
             // Request the source's share of the remaining matches plus a small margin; surplus rows are wasted.
-            var share = (int)Math.Min(left, (left * 5L * source.Partitions.Length / _owners.Length / 4) + 16);
+            var share = (int)Math.Min(left, (left * 5L * source.Partitions.Length / searched / 4) + 16);
             Ask(source.Node, new IndexPage(NextId(), source.Partitions, source.Range, _request.Pattern, share), now, effects);
         }
 

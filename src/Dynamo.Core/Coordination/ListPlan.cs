@@ -43,6 +43,9 @@ internal sealed class ListPlan
     /// <summary>Whether every node has responded to the <see cref="HintSurvey"/>.</summary>
     public bool IsSurveyed { get; set; }
 
+    /// <summary>Whether to query every usable voter of a consistent type instead of a majority.</summary>
+    public bool QueriesAllVoters { get; init; }
+
     public bool IsAvailable(NodeId node) => _view.IsReachable(node) && !Unresponsive.Contains(node);
 
     /// <summary>Forgets the results of the previous survey.</summary>
@@ -70,14 +73,17 @@ internal sealed class ListPlan
     }
 
     /// <summary>Returns the owners to query, indexed by partition, or null if the result would be incomplete.</summary>
-    public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(out Outcome? rejection)
+    /// <param name="only">The only partition that needs owners, or null for all.</param>
+    /// <param name="rejection">The error if the result would be incomplete, otherwise null.</param>
+    public ImmutableArray<ImmutableArray<NodeId>>? OwnersOfAll(PartitionId? only, out Outcome? rejection)
     {
         rejection = null;
         var all = ImmutableArray.CreateBuilder<ImmutableArray<NodeId>>(_view.Ring.PartitionCount);
         for (var i = 0; i < _view.Ring.PartitionCount; i++)
         {
-            if (OwnersOf(new PartitionId(i), out rejection) is not { } owners) return null;
-            all.Add(owners);
+            if (only is { } partition && partition.Index != i) all.Add([]);
+            else if (OwnersOf(new PartitionId(i), out rejection) is { } owners) all.Add(owners);
+            else return null;
         }
 
         return all.MoveToImmutable();
@@ -153,7 +159,7 @@ internal sealed class ListPlan
     {
         rejection = null;
         var owners = _view.Ring.PreferenceList(partition, _consistentType!.NVal);
-        if (voters.Choose(partition, owners, IsAvailable) is { } chosen) return chosen;
+        if (voters.Choose(partition, owners, IsAvailable, QueriesAllVoters) is { } chosen) return chosen;
 
         var (majority, reachable) = ((owners.Length / 2) + 1, owners.Count(_view.IsReachable));
         rejection = reachable < majority

@@ -62,7 +62,9 @@ internal sealed class ListVoters
     /// <param name="partition">The group's partition.</param>
     /// <param name="owners">The partition's owners, which are preferred in this order to spread the load.</param>
     /// <param name="isAvailable">The test whether a node can be queried.</param>
-    public ImmutableArray<NodeId>? Choose(PartitionId partition, ImmutableArray<NodeId> owners, Func<NodeId, bool> isAvailable)
+    /// <param name="takeAll">Whether to return the other usable voters too.</param>
+    public ImmutableArray<NodeId>? Choose(
+        PartitionId partition, ImmutableArray<NodeId> owners, Func<NodeId, bool> isAvailable, bool takeAll)
     {
         var reported = owners.Union(_states.Keys)
             .Where(node => _states.GetValueOrDefault(node)?.Count > partition.Index)
@@ -73,7 +75,8 @@ internal sealed class ListVoters
         if (voters is not [var (_, first), ..]) return null;
 
         var needed = first.Role == GroupRole.Active ? first.Majority : Math.Max(first.Majority, first.SourcesNeeded);
-        return voters.Count >= needed ? [.. voters.Take(needed).Select(static voter => voter.Node).Order()] : null;
+        if (voters.Count < needed) return null;
+        return [.. voters.Take(takeAll ? voters.Count : needed).Select(static voter => voter.Node).Order()];
     }
 
     private readonly record struct State(int Epoch, GroupRole Role, bool IsSource, int Majority, int SourcesNeeded)

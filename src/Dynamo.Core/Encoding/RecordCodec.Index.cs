@@ -19,9 +19,11 @@ public static partial class RecordCodec
             from.Number();
             var kind = ReadKind(ref from, out var expiresAt);
             if (kind is not (Plain or Expiring)) continue;
-            if (ReadIndexEntries(ref from) is not { } entries) continue;
-            found ??= [];
-            AddTerms(entries, expiresAt == 0 ? long.MaxValue : expiresAt, found);
+            var ends = expiresAt == 0 ? long.MaxValue : expiresAt;
+            if (ReadIndexEntries(ref from, out var head) is { } entries) AddTerms(entries, ends, found ??= []);
+            if (head.IsEmpty) continue;
+            foreach (var term in IndexedValue.TermsIn(head))
+                (found ??= []).Add(new IndexedTerm(IndexedValue.Field, term, ends));
         }
 
         return found is { Count: > 0 } ? Deduplicate(found) : null;
@@ -38,9 +40,11 @@ public static partial class RecordCodec
         {
             SkipDot(ref from);
             from.Number();
-            if (ReadKind(ref from, out var expiresAt) is not (Plain or Expiring) || ReadIndexEntries(ref from) is not { } entries) continue;
-            if (IndexText.Has(entry => entries.Find(one => one.Name == entry).Text, field, term))
-                expiry = Math.Max(expiry ?? 0, expiresAt == 0 ? long.MaxValue : expiresAt);
+            if (ReadKind(ref from, out var expiresAt) is not (Plain or Expiring)) continue;
+            var entries = ReadIndexEntries(ref from, out var head);
+            var hasTerm = (field == IndexedValue.Field && IndexedValue.Contains(head, term)) || (entries is not null
+                && IndexText.Has(entry => entries.Find(one => one.Name == entry).Text, field, term));
+            if (hasTerm) expiry = Math.Max(expiry ?? 0, expiresAt == 0 ? long.MaxValue : expiresAt);
         }
 
         return expiry;
@@ -79,9 +83,11 @@ public static partial class RecordCodec
     }
 
     // Consumes a value. Returns its index metadata, including the list of Latin-1 headers, or null if it has no index.
-    private static List<(string Name, string Text)>? ReadIndexEntries(ref WireReader from)
+    // The head is that of an IndexedValue with terms, and otherwise empty.
+    private static List<(string Name, string Text)>? ReadIndexEntries(
+        scoped ref WireReader from, out ReadOnlySpan<byte> head)
     {
-        from.Bytes(Value.MaxContentTypeLength * 3);
+        var isIndexedValue = from.Bytes(Value.MaxContentTypeLength * 3).SequenceEqual(IndexedValue.ContentTypeUtf8);
         from.Bytes(Value.MaxContentTypeLength * 3);
         var (hasIndex, entries) = (false, (List<(string, string)>?)null);
         for (var left = from.Count(Value.MaxMetadataEntries); left > 0 && !from.Failed; left--)
@@ -94,28 +100,24 @@ public static partial class RecordCodec
                 (entries ??= []).Add((Encoding.UTF8.GetString(name), Encoding.UTF8.GetString(text)));
         }
 
-        from.Bytes(MaxBodyBytes);
+        var body = from.Bytes(MaxBodyBytes);
+        head = isIndexedValue && body is [not 0, ..] ? IndexedValue.HeadOf(body) : default;
         return hasIndex ? entries : null;
     }
 
     // Consumes a value and writes a copy that has only its index fields.
     private static void WriteIndexFieldsOnly(WireWriter to, ref WireReader from)
     {
-        if (ReadIndexEntries(ref from) is not { } entries)
-        {
-            Write(to, EmptyValue);
-            return;
-        }
-
+        var entries = ReadIndexEntries(ref from, out var head);
+        to.Text(head.IsEmpty ? "" : IndexedValue.ContentType);
         to.Text("");
-        to.Text("");
-        to.Count(entries.Count);
+        to.Count(entries?.Count ?? 0);
         foreach (var (name, text) in CollectionsMarshal.AsSpan(entries))
         {
             to.Text(name);
             to.Text(text);
         }
 
-        to.Bytes([]);
+        to.Bytes(head);
     }
 }

@@ -379,8 +379,6 @@ public static partial class RecordCodec
         return VersionsHash.Mix(hash ^ last);
     }
 
-    private static readonly Value EmptyValue = new() { ContentType = "" };
-
     /// <summary>Returns a record's version metadata: a copy whose values are empty except for index fields.</summary>
     /// <remarks>The copy has the same <see cref="VersionsHash"/> and <see cref="DigestOf"/> as the original.</remarks>
     public static Record OutlineOf(Record record)

@@ -25,6 +25,16 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     /// <summary>The timeout, 1 millisecond to 1 hour, or null for the node's default.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>Whether to return the index rows of every available voter, for a caller that reads each key.</summary>
+    /// <remarks>
+    /// Merging the voters' records prefers the latest version, which may never be chosen, and so can omit a key whose
+    /// chosen value has the term. The union of their rows cannot, but includes outdated terms. This is not serialized.
+    /// </remarks>
+    internal bool ReturnsCandidates { get; init; }
+
+    /// <summary>The only partition to search, or null for all. This is not serialized.</summary>
+    internal PartitionId? Partition { get; init; }
+
     /// <summary>Returns the rejection for an invalid or unsupported index query, otherwise null.</summary>
     internal static Outcome? Reject(ClientRequest request, RingState? rings) => request switch
     {

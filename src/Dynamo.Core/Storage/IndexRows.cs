@@ -43,7 +43,8 @@ public static class IndexRows
     }
 
     internal static bool Has(Value value, string field, ReadOnlySpan<byte> term) =>
-        !value.Metadata.IsEmpty && IndexText.Has(entry => value.Metadata.GetValueOrDefault(entry), field, term);
+        (field == IndexedValue.Field && IndexedValue.Has(value, term))
+        || (!value.Metadata.IsEmpty && IndexText.Has(entry => value.Metadata.GetValueOrDefault(entry), field, term));
 
     /// <summary>Scans all records for the rows in a range, for a store without an index or to verify one.</summary>
     /// <inheritdoc cref="INodeStore.ScanIndex"/>
