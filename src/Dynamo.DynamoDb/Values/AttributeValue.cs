@@ -1,0 +1,193 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>An immutable value of one of the ten attribute types.</summary>
+/// <remarks>
+/// A value is a view of its <see cref="ValueEncoding">stored bytes</see>, so reading a stored item builds no object
+/// tree, and values are equal exactly if their types and bytes are.
+/// </remarks>
+internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte> bytes) : IEquatable<AttributeValue>
+{
+    /// <summary>The deepest nesting of an attribute, and the longest document path. A scalar has one level.</summary>
+    public const int MaxLevels = 32;
+
+    private const int DocumentOverhead = 3;
+
+    private static readonly byte[] Booleans = [0, 1];
+
+    public static AttributeValue Null => new(AttributeType.NULL, default);
+
+    public AttributeType Type => type;
+
+    /// <summary>Gets the stored bytes. For strings, numbers and binary values, their order is the values' order.</summary>
+    public ReadOnlyMemory<byte> Bytes => bytes;
+
+    /// <summary>Gets the elements of a list or set.</summary>
+    public ValueEncoding.Elements Elements => new(bytes);
+
+    /// <summary>Gets the entries of a map, sorted by name.</summary>
+    public ValueEncoding.Entries Entries => new(bytes);
+
+    /// <summary>Gets the size in bytes that DynamoDB counts toward its limits and consumed capacity.</summary>
+    public int Size
+    {
+        get
+        {
+            var size = 0;
+            switch (type)
+            {
+                case AttributeType.S or AttributeType.B:
+                    return bytes.Length;
+                case AttributeType.N:
+                    return AsNumber().Size;
+                case AttributeType.BOOL or AttributeType.NULL:
+                    return 1;
+                case AttributeType.L:
+                    foreach (var element in Elements) size += 1 + element.Size;
+                    return DocumentOverhead + size;
+                case AttributeType.M:
+                    foreach (var (name, value) in Entries) size += 1 + name.Length + value.Size;
+                    return DocumentOverhead + size;
+                default:
+                    foreach (var element in Elements) size += element.Size;
+                    return size;
+            }
+        }
+    }
+
+    /// <summary>Gets the number of nesting levels, which is 1 for a scalar, a set and an empty list or map.</summary>
+    public int Levels
+    {
+        get
+        {
+            var below = 0;
+            if (type == AttributeType.L)
+            {
+                foreach (var element in Elements) below = Math.Max(below, element.Levels);
+            }
+            else if (type == AttributeType.M)
+            {
+                foreach (var entry in Entries) below = Math.Max(below, entry.Value.Levels);
+            }
+
+            return 1 + below;
+        }
+    }
+
+    public static bool operator ==(AttributeValue left, AttributeValue right) => left.Equals(right);
+
+    public static bool operator !=(AttributeValue left, AttributeValue right) => !left.Equals(right);
+
+    public static AttributeValue FromKeyBytes(AttributeType type, ReadOnlyMemory<byte> bytes) => new(type, bytes);
+
+    public static AttributeValue Of(string text) => new(AttributeType.S, Encoding.UTF8.GetBytes(text));
+
+    public static AttributeValue Of(Number number) => new(AttributeType.N, number.Bytes);
+
+    public static AttributeValue Of(bool value) => new(AttributeType.BOOL, Booleans.AsMemory(value ? 1 : 0, 1));
+
+    public static AttributeValue ListOf(List<AttributeValue> elements) =>
+        new(AttributeType.L, ValueEncoding.EncodeElements(CollectionsMarshal.AsSpan(elements)));
+
+    /// <summary>Creates a set from distinct elements of its element type. Sorts the given list.</summary>
+    public static AttributeValue SetOf(AttributeType type, List<AttributeValue> elements)
+    {
+        elements.Sort(Compare);
+        return new AttributeValue(type, ValueEncoding.EncodeElements(CollectionsMarshal.AsSpan(elements)));
+    }
+
+    /// <summary>Creates a map. If a name is repeated, its last value is kept.</summary>
+    public static AttributeValue MapOf(List<MapEntry> entries)
+    {
+        var given = CollectionsMarshal.AsSpan(entries);
+        var isSorted = true;
+        for (var i = 1; isSorted && i < given.Length; i++) isSorted = CompareNames(given[i - 1], given[i]) < 0;
+        return new AttributeValue(AttributeType.M, ValueEncoding.EncodeEntries(isSorted ? given : Sorted(entries)));
+    }
+
+    /// <summary>Compares two strings, two numbers or two binary values.</summary>
+    public static int Compare(AttributeValue left, AttributeValue right) =>
+        left.Bytes.Span.SequenceCompareTo(right.Bytes.Span);
+
+    /// <summary>Reads and validates a value such as <c>{"S":"text"}</c>.</summary>
+    /// <exception cref="ApiException">The value is invalid.</exception>
+    public static AttributeValue Read(JsonElement json) => ValueReader.ReadValue(json, level: 1);
+
+    public void Write(Utf8JsonWriter writer) => ValueWriter.WriteValue(writer, this);
+
+    public string AsString() => Encoding.UTF8.GetString(bytes.Span);
+
+    public Number AsNumber() => new(bytes);
+
+    /// <summary>Returns the map's value for a UTF-8 name; null if there is none, or if this is not a map.</summary>
+    public AttributeValue? Member(ReadOnlySpan<byte> name)
+    {
+        if (type != AttributeType.M) return null;
+        foreach (var entry in Entries)
+        {
+            var order = entry.Name.Span.SequenceCompareTo(name);
+            if (order == 0) return entry.Value;
+            if (order > 0) break;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the list's element at an index; null if there is none, or if this is not a list.</summary>
+    public AttributeValue? Element(int index)
+    {
+        if (type != AttributeType.L) return null;
+        foreach (var element in Elements)
+        {
+            if (index-- == 0) return element;
+        }
+
+        return null;
+    }
+
+    public bool Equals(AttributeValue other) => type == other.Type && bytes.Span.SequenceEqual(other.Bytes.Span);
+
+    public override bool Equals(object? obj) => obj is AttributeValue other && Equals(other);
+
+    public override int GetHashCode()
+    {
+        var hash = new HashCode();
+        hash.Add(type);
+        hash.AddBytes(bytes.Span);
+        return hash.ToHashCode();
+    }
+
+    /// <summary>Returns the value as DynamoDB's error messages show it, such as <c>{N:5}</c>.</summary>
+    public override string ToString() => $"{{{type}:{Contents()}}}";
+
+    private static int CompareNames(MapEntry left, MapEntry right) => left.Name.Span.SequenceCompareTo(right.Name.Span);
+
+    private static Span<MapEntry> Sorted(List<MapEntry> entries)
+    {
+        // Order is a stable sort, so the last of several entries with one name stays last.
+        var sorted = entries.Order(Comparer<MapEntry>.Create(CompareNames)).ToArray();
+        var count = 0;
+        for (var i = 0; i < sorted.Length; i++)
+        {
+            if (i + 1 == sorted.Length || CompareNames(sorted[i], sorted[i + 1]) != 0) sorted[count++] = sorted[i];
+        }
+
+        return sorted.AsSpan(0, count);
+    }
+
+    private string Contents() => type switch
+    {
+        AttributeType.S => AsString(),
+        AttributeType.N => AsNumber().ToString(),
+        AttributeType.B => Convert.ToBase64String(bytes.Span),
+        AttributeType.BOOL => bytes.Span is [0] ? "false" : "true",
+        AttributeType.NULL => "true",
+        AttributeType.L => $"[{string.Join(", ", Elements)}]",
+        AttributeType.M =>
+            $"{{{string.Join(", ", Entries.Select(static e => $"{Encoding.UTF8.GetString(e.Name.Span)}={e.Value}"))}}}",
+        _ => $"[{string.Join(", ", Elements.Select(static element => element.Contents()))}]",
+    };
+}

@@ -1,0 +1,100 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>An immutable set of named attributes: an item, a key or a projection.</summary>
+internal sealed class Item : IEquatable<Item>
+{
+    /// <summary>The largest <see cref="Size"/> of a stored item, in bytes.</summary>
+    public const int MaxSize = 400 * 1024;
+
+    private const int MaxStackNameBytes = 256;
+
+    private int _size = -1;
+
+    /// <summary>Creates an item from the entries of a map.</summary>
+    public Item(AttributeValue map) => Map = map;
+
+    public static Item Empty { get; } = FromBytes(default);
+
+    /// <summary>Gets the attributes as a value of type M.</summary>
+    public AttributeValue Map { get; }
+
+    /// <summary>Gets the stored form, which has no version and does not record its own length.</summary>
+    public ReadOnlyMemory<byte> Bytes => Map.Bytes;
+
+    public bool IsEmpty => Bytes.IsEmpty;
+
+    public int Count => Map.Entries.Count();
+
+    public IEnumerable<string> Names => Map.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Name.Span));
+
+    /// <summary>Gets the size in bytes that DynamoDB counts toward its limits and consumed capacity.</summary>
+    public int Size
+    {
+        get
+        {
+            if (_size >= 0) return _size;
+            var size = 0;
+            foreach (var (name, value) in Map.Entries) size += name.Length + value.Size;
+            _size = size;
+            return size;
+        }
+    }
+
+    /// <summary>Gets a top-level attribute, or null if the item does not have it.</summary>
+    public AttributeValue? this[string name]
+    {
+        get
+        {
+            Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
+            return Encoding.UTF8.TryGetBytes(name, utf8, out var length)
+                ? Map.Member(utf8[..length])
+                : Map.Member(Encoding.UTF8.GetBytes(name));
+        }
+    }
+
+    /// <summary>Reads and validates a JSON map of attributes. The caller checks <see cref="MaxSize"/>.</summary>
+    /// <exception cref="ApiException">A name or value is invalid.</exception>
+    public static Item Read(JsonElement json) => new(ValueReader.ReadMap(json, level: 0));
+
+    /// <summary>Wraps stored bytes without copying or checking them.</summary>
+    /// <remarks>If they are corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
+    public static Item FromBytes(ReadOnlyMemory<byte> bytes) => new(new AttributeValue(AttributeType.M, bytes));
+
+    /// <summary>Returns whether the bytes are the stored form of an item.</summary>
+    public static bool IsWellFormed(ReadOnlyMemory<byte> bytes) =>
+        ValueEncoding.IsWellFormed(FromBytes(bytes).Map, 1 + AttributeValue.MaxLevels);
+
+    /// <summary>Creates an item. If a name is repeated, its last value is kept.</summary>
+    public static Item Of(IEnumerable<KeyValuePair<string, AttributeValue>> attributes) => new(
+        AttributeValue.MapOf([.. attributes.Select(static a => new MapEntry(Encoding.UTF8.GetBytes(a.Key), a.Value))]));
+
+    /// <summary>Returns a copy in which the attribute is added or replaced.</summary>
+    public Item With(string name, AttributeValue value) =>
+        new(AttributeValue.MapOf([.. Map.Entries, new MapEntry(Encoding.UTF8.GetBytes(name), value)]));
+
+    /// <summary>Returns those of the named top-level attributes that the item has.</summary>
+    public Item Only(IEnumerable<string> names)
+    {
+        var entries = new List<MapEntry>();
+        foreach (var name in names)
+        {
+            var utf8 = Encoding.UTF8.GetBytes(name);
+            if (Map.Member(utf8) is { } value) entries.Add(new MapEntry(utf8, value));
+        }
+
+        return new Item(AttributeValue.MapOf(entries));
+    }
+
+    public void Write(Utf8JsonWriter writer) => ValueWriter.WriteMap(writer, Map);
+
+    public bool Equals(Item? other) => other is not null && Map == other.Map;
+
+    public override bool Equals(object? obj) => Equals(obj as Item);
+
+    public override int GetHashCode() => Map.GetHashCode();
+
+    public override string ToString() => Map.ToString();
+}

@@ -1,0 +1,174 @@
+using System.Collections;
+using System.Text.Unicode;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A member of a map or item. The name is UTF-8.</summary>
+internal readonly record struct MapEntry(ReadOnlyMemory<byte> Name, AttributeValue Value);
+
+/// <summary>The binary encoding of lists, sets and maps.</summary>
+/// <remarks>
+/// A list or set is a sequence of elements: a type byte, a length (LEB128) and the value's bytes. In a map, each
+/// element follows a length-prefixed name. Maps are sorted by name and sets by value, so equal values have equal bytes.
+/// </remarks>
+internal static class ValueEncoding
+{
+    public static byte[] EncodeElements(ReadOnlySpan<AttributeValue> elements)
+    {
+        var length = 0;
+        foreach (var element in elements) length += 1 + PrefixedLength(element.Bytes);
+        var encoded = new byte[length];
+        var rest = encoded.AsSpan();
+        foreach (var element in elements) rest = WriteElement(rest, element);
+        return encoded;
+    }
+
+    /// <summary>Encodes entries that are sorted by name and distinct.</summary>
+    public static byte[] EncodeEntries(ReadOnlySpan<MapEntry> entries)
+    {
+        var length = 0;
+        foreach (var (name, value) in entries) length += PrefixedLength(name) + 1 + PrefixedLength(value.Bytes);
+        var encoded = new byte[length];
+        var rest = encoded.AsSpan();
+        foreach (var (name, value) in entries) rest = WriteElement(WritePrefixed(rest, name.Span), value);
+        return encoded;
+    }
+
+    /// <summary>Returns whether the value is canonically encoded, and has at most the given number of levels.</summary>
+    public static bool IsWellFormed(AttributeValue value, int levels)
+    {
+        try
+        {
+            return IsCanonical(value, levels);
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    public static InvalidDataException Corrupt() => new("A stored attribute value is corrupt.");
+
+    private static bool IsCanonical(AttributeValue value, int levels) => levels > 0 && value.Type switch
+    {
+        AttributeType.S => Utf8.IsValid(value.Bytes.Span),
+        AttributeType.N => Number.IsWellFormed(value.Bytes.Span),
+        AttributeType.B => true,
+        AttributeType.BOOL => value.Bytes.Span is [0 or 1],
+        AttributeType.NULL => value.Bytes.IsEmpty,
+        AttributeType.L => value.Elements.All(element => IsCanonical(element, levels - 1)),
+        AttributeType.M => IsAscending(value.Entries.Select(static entry => entry.Name))
+            && value.Entries.All(entry => Utf8.IsValid(entry.Name.Span) && IsCanonical(entry.Value, levels - 1)),
+        _ => !value.Bytes.IsEmpty
+            && IsAscending(value.Elements.Select(static element => element.Bytes))
+            && value.Elements.All(element => element.Type == value.Type.ElementType() && IsCanonical(element, 1)),
+    };
+
+    private static bool IsAscending(IEnumerable<ReadOnlyMemory<byte>> sequence) =>
+        sequence.Zip(sequence.Skip(1)).All(static pair => pair.First.Span.SequenceCompareTo(pair.Second.Span) < 0);
+
+    private static int PrefixedLength(ReadOnlyMemory<byte> bytes) =>
+        (int.Log2(bytes.Length) / 7) + 1 + bytes.Length;
+
+    private static Span<byte> WriteElement(Span<byte> output, AttributeValue value)
+    {
+        output[0] = (byte)value.Type;
+        return WritePrefixed(output[1..], value.Bytes.Span);
+    }
+
+    private static Span<byte> WritePrefixed(Span<byte> output, ReadOnlySpan<byte> bytes)
+    {
+        var at = 0;
+        var length = bytes.Length;
+        for (; length >= 0x80; length >>= 7) output[at++] = (byte)(length | 0x80);
+        output[at++] = (byte)length;
+        bytes.CopyTo(output[at..]);
+        return output[(at + bytes.Length)..];
+    }
+
+    private static AttributeValue ReadElement(ref ReadOnlyMemory<byte> input)
+    {
+        if (input.Span is not [>= (byte)AttributeType.S and <= (byte)AttributeType.BS and var type, ..])
+            throw Corrupt();
+        input = input[1..];
+        return new AttributeValue((AttributeType)type, ReadPrefixed(ref input));
+    }
+
+    private static ReadOnlyMemory<byte> ReadPrefixed(ref ReadOnlyMemory<byte> input)
+    {
+        const int MaxPrefixBytes = 4;
+        var span = input.Span;
+        var length = 0;
+        for (var at = 0; at < Math.Min(span.Length, MaxPrefixBytes); at++)
+        {
+            length |= (span[at] & 0x7F) << (7 * at);
+            if (span[at] >= 0x80) continue;
+            var isPadded = at > 0 && span[at] == 0;
+            if (isPadded || length > span.Length - at - 1) break;
+            var bytes = input.Slice(at + 1, length);
+            input = input[(at + 1 + length)..];
+            return bytes;
+        }
+
+        throw Corrupt();
+    }
+
+    /// <summary>The elements of an encoded list or set. A <c>foreach</c> over them neither copies nor allocates.</summary>
+    internal struct Elements(ReadOnlyMemory<byte> encoded) : IEnumerable<AttributeValue>, IEnumerator<AttributeValue>
+    {
+        private ReadOnlyMemory<byte> _rest = encoded;
+
+        public AttributeValue Current { get; private set; }
+
+        readonly object IEnumerator.Current => Current;
+
+        public bool MoveNext()
+        {
+            if (_rest.IsEmpty) return false;
+            Current = ReadElement(ref _rest);
+            return true;
+        }
+
+        public readonly Elements GetEnumerator() => this;
+
+        readonly IEnumerator<AttributeValue> IEnumerable<AttributeValue>.GetEnumerator() => this;
+
+        readonly IEnumerator IEnumerable.GetEnumerator() => this;
+
+        readonly void IEnumerator.Reset() => throw new NotSupportedException();
+
+        public readonly void Dispose()
+        {
+        }
+    }
+
+    /// <summary>The entries of an encoded map. A <c>foreach</c> over them neither copies nor allocates.</summary>
+    internal struct Entries(ReadOnlyMemory<byte> encoded) : IEnumerable<MapEntry>, IEnumerator<MapEntry>
+    {
+        private ReadOnlyMemory<byte> _rest = encoded;
+
+        public MapEntry Current { get; private set; }
+
+        readonly object IEnumerator.Current => Current;
+
+        public bool MoveNext()
+        {
+            if (_rest.IsEmpty) return false;
+            var name = ReadPrefixed(ref _rest);
+            Current = new MapEntry(name, ReadElement(ref _rest));
+            return true;
+        }
+
+        public readonly Entries GetEnumerator() => this;
+
+        readonly IEnumerator<MapEntry> IEnumerable<MapEntry>.GetEnumerator() => this;
+
+        readonly IEnumerator IEnumerable.GetEnumerator() => this;
+
+        readonly void IEnumerator.Reset() => throw new NotSupportedException();
+
+        public readonly void Dispose()
+        {
+        }
+    }
+}

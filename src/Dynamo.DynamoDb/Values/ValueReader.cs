@@ -1,0 +1,122 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Converts attribute values from JSON, with DynamoDB's validation and messages.</summary>
+internal static class ValueReader
+{
+    private const int MaxNameBytes = 65_535;
+
+    /// <summary>Reads a value at a nesting level, which is 1 for a top-level attribute.</summary>
+    public static AttributeValue ReadValue(JsonElement json, int level)
+    {
+        if (level > AttributeValue.MaxLevels) throw ValueErrors.TooDeep();
+        if (json.ValueKind == JsonValueKind.Null) throw NoType();
+        AttributeValue? value = null;
+        foreach (var member in JsonInput.Members(json))
+        {
+            // As everywhere in the protocol, unknown and null members are ignored.
+            if (member.Value.ValueKind == JsonValueKind.Null) continue;
+            if (AttributeTypes.Named(JsonInput.Utf8Name(member)) is not { } type) continue;
+            var contents = ReadContents(type, member.Value, level);
+            if (value is not null)
+            {
+                throw ApiException.Validation("Supplied AttributeValue has more than one datatypes set, "
+                    + "must contain exactly one of the supported datatypes");
+            }
+
+            value = contents;
+        }
+
+        return value ?? throw NoType();
+    }
+
+    /// <summary>Reads the members of a map at a nesting level, which is 0 for an item.</summary>
+    public static AttributeValue ReadMap(JsonElement json, int level)
+    {
+        var members = JsonInput.Members(json);
+        var entries = new List<MapEntry>(json.GetPropertyCount());
+        foreach (var member in members)
+        {
+            var name = JsonInput.Utf8Name(member);
+            CheckName(name.Length);
+            entries.Add(new MapEntry(name.ToArray(), ReadValue(member.Value, level + 1)));
+        }
+
+        return AttributeValue.MapOf(entries);
+    }
+
+    /// <summary>Checks the length in bytes of an attribute name.</summary>
+    public static void CheckName(int length)
+    {
+        if (length == 0) throw ValueErrors.Invalid("Empty attribute name");
+        if (length > MaxNameBytes)
+            throw ValueErrors.Invalid("Attribute name is too large, must be less than 65536 bytes");
+    }
+
+    private static AttributeValue ReadContents(AttributeType type, JsonElement json, int level) => type switch
+    {
+        AttributeType.S => new AttributeValue(type, JsonInput.Utf8Text(json).ToArray()),
+        AttributeType.N => AttributeValue.Of(Number.Parse(JsonInput.Utf8Text(json))),
+        AttributeType.B => new AttributeValue(type, JsonInput.Base64(json)),
+        AttributeType.BOOL => AttributeValue.Of(JsonInput.Boolean(json)),
+        AttributeType.NULL => JsonInput.Boolean(json)
+            ? AttributeValue.Null
+            : throw ValueErrors.Invalid("Null attribute value types must have the value of true"),
+        AttributeType.L => ReadList(json, level),
+        AttributeType.M => ReadMap(json, level),
+        _ => ReadSet(type, json),
+    };
+
+    private static AttributeValue ReadList(JsonElement json, int level)
+    {
+        var elements = new List<AttributeValue>();
+        foreach (var element in JsonInput.Elements(json)) elements.Add(ReadValue(element, level + 1));
+        return AttributeValue.ListOf(elements);
+    }
+
+    private static AttributeValue ReadSet(AttributeType type, JsonElement json)
+    {
+        var elementType = type.ElementType()!.Value;
+        var elements = new List<AttributeValue>();
+        foreach (var element in JsonInput.Elements(json)) elements.Add(ReadContents(elementType, element, level: 1));
+        if (elements.Count == 0) throw EmptySet(type);
+        var set = AttributeValue.SetOf(type, elements);
+        for (var i = 1; i < elements.Count; i++)
+        {
+            if (elements[i - 1] == elements[i]) throw Duplicates(type, json);
+        }
+
+        return set;
+    }
+
+    private static ApiException NoType() => ApiException.Validation(
+        "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes");
+
+    // The grammar and spacing of these messages are DynamoDB's.
+    private static ApiException EmptySet(AttributeType type) => ValueErrors.Invalid(type switch
+    {
+        AttributeType.SS => "An string set  may not be empty",
+        AttributeType.NS => "An number set  may not be empty",
+        _ => "Binary sets should not be empty",
+    });
+
+    private static ApiException Duplicates(AttributeType type, JsonElement json)
+    {
+        if (type == AttributeType.NS) return ApiException.Validation("Input collection contains duplicates");
+        var elements = string.Join(", ", json.EnumerateArray().Select(JsonInput.Text));
+        var suffix = type == AttributeType.BS ? "of type BS" : "";
+        return ValueErrors.Invalid($"Input collection [{elements}]{suffix} contains duplicates.");
+    }
+}
+
+/// <summary>Validation errors that values and expressions share.</summary>
+internal static class ValueErrors
+{
+    public static ApiException Invalid(string reason) =>
+        ApiException.Validation("One or more parameter values were invalid: " + reason);
+
+    public static ApiException TooDeep() => ApiException.Validation(
+        "Nesting Levels have exceeded supported limits: "
+        + "Attributes in the item have nested levels beyond supported limit");
+}
