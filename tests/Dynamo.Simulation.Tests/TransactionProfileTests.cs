@@ -47,6 +47,15 @@ public class TransactionProfileTests
             IsCommitted(o) && history.Any(first => first.Id == o.Repeats && first.Outcome == RegisterOutcome.Unknown));
     }
 
+    [Fact]
+    public void Transactions_make_progress_although_a_round_outlasts_the_replica_timeout()
+    {
+        var report = Runs.Of(FaultProfile.Transactions, 424);
+
+        Assert.True(report.Environment.SyncTime * 2 > report.Environment.Settings.ReplicaTimeout);
+        Runs.AssertClean(report);
+    }
+
     private static List<TransactionCoverage> CleanRuns()
     {
         var reports = Enumerable.Range(1, Seeds).Select(static seed => Runs.Of(FaultProfile.Transactions, (ulong)seed)).ToList();

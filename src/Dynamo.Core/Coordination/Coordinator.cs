@@ -515,6 +515,7 @@ public sealed class Coordinator : INodeMachine
         ForwardReply reply => OutcomeNames.Of(reply.Outcome),
         VersionReply reply => reply.Refusal == WriteRefusal.None ? "named" : TraceLabelOf(reply.Refusal, CopyState.Durable),
         ListPageReply or IndexPageReply => "page",
+        ConsistentReply { Status: CallStatus.Queued } => "queued",
         ConsistentReply reply => reply.Status is CallStatus.Done or CallStatus.Rows ? "chosen" : "rejected",
         VersionAgeReply => "age",
         OutlineGetReply => "outlines",

@@ -272,7 +272,7 @@ public static partial class WireCodec
     private static ConsistentReply ReadConsistentReply(ref WireReader from)
     {
         var reply = new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.Rows), from.Fixed64(), RecordCodec.ReadRecord(ref from));
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.Queued), from.Fixed64(), RecordCodec.ReadRecord(ref from));
         return reply.Status == CallStatus.Rows ? reply with { Rows = RangeRows(ref from) } : reply;
     }
 

@@ -43,6 +43,10 @@ internal sealed class TransactionRun
 
         // A commit takes many rounds, so under the full load of faults few succeed. Most runs therefore have less.
         var calm = 1 << random.Below(4);
+
+        // A commit has five phases in a row, and each may wait for two syncs. No shorter timeout could ever be met.
+        var requestTimeout = basis.Settings.RequestTimeout * 1.5;
+        var slowestCommit = basis.SyncTime / calm * 12;
         return basis with
         {
             Faults = [.. basis.Faults.Select(fault => (fault.Kind, fault.Every * Math.Sqrt(calm)))],
@@ -51,7 +55,7 @@ internal sealed class TransactionRun
             Slowness = Math.Max(1, basis.Slowness / calm),
             SyncTime = basis.SyncTime / calm,
             Think = basis.Think / 2,
-            Settings = basis.Settings with { RequestTimeout = basis.Settings.RequestTimeout * 1.5 },
+            Settings = basis.Settings with { RequestTimeout = new[] { requestTimeout, slowestCommit }.Max() },
             Keys = TransactionKeys.All.Length,
             // Values often expire while they are locked.
             LongestTtl = basis.LongestTtl / 2,

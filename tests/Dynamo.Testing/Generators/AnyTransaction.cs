@@ -47,7 +47,8 @@ internal static class AnyTransaction
 
     public static ConsistentReply Reply(Prng r)
     {
-        if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), CallStatus.Locked, r.Next(), LockedRecord(r));
+        var status = r.Chance(0.5) ? CallStatus.Locked : CallStatus.Queued;
+        if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), status, r.Next(), LockedRecord(r));
         var partition = SortedKey(r);
         var rows = Any.Many(r, 3, x => new RangeRow(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));
         return new ConsistentReply(Any.Id(r), r.Next(), CallStatus.Rows, r.Next(), Record.Empty)

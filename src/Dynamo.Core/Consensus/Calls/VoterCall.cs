@@ -36,6 +36,9 @@ internal sealed class VoterCall(
         /// <summary>A message that may be repeated is in flight: an idempotent one, or a write without a session.</summary>
         Querying,
 
+        /// <summary>A slow voter has queued an idempotent operation, so no other voter is called.</summary>
+        Queued,
+
         /// <summary>A write is in flight, and may take effect.</summary>
         Writing,
 
@@ -96,6 +99,10 @@ internal sealed class VoterCall(
                 break;
             case var _ when !IsCalling(from):
                 break;
+            case CallStatus.Queued:
+                _state = State.Queued;
+                _retryAt = Instant.Never;
+                break;
             case CallStatus.WrongSession when _state == State.Querying:
                 if (isStopping) CallNext();
                 else Send(from, operation);
@@ -124,8 +131,10 @@ internal sealed class VoterCall(
     public void OnView(ClusterView view)
     {
         // A voter that has merely left the ring still responds.
-        if (IsWriting && !view.IsReachable(_voter) && view.Everybody.Contains(_voter))
-            End(CallResult.Of(Failure(mayTakeEffect: true)));
+        if (_state is not (State.Writing or State.Queued) || view.IsReachable(_voter)
+            || !view.Everybody.Contains(_voter)) return;
+        if (IsWriting) End(CallResult.Of(Failure(mayTakeEffect: true)));
+        else CallNext();
     }
 
     public Unavailable Failure(bool mayTakeEffect) =>

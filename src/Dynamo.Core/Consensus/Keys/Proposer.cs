@@ -7,6 +7,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
 
     private readonly Dictionary<Key, KeyProposer> _busyKeys = [];
     private TimeSpan _phaseTime;
+    private bool _isSlow;
 
     /// <summary>The lower bound on the timeout of a prepare or accept: twice the time that the last one took.</summary>
     /// <remarks>
@@ -17,7 +18,11 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         TimeSpan.FromTicks(Math.Min(2 * _phaseTime.Ticks, node.Settings.RequestTimeout.Ticks));
 
     /// <summary>Notes the time that a majority took to grant a prepare or accept.</summary>
-    public void OnPhaseCompleted(TimeSpan elapsed) => _phaseTime = elapsed;
+    public void OnPhaseCompleted(TimeSpan elapsed)
+    {
+        _phaseTime = elapsed;
+        _isSlow = elapsed > node.Settings.ReplicaTimeout / 4;
+    }
 
     /// <summary>Notes a time within which no majority granted a prepare or accept.</summary>
     public void OnPhaseTimedOut(TimeSpan elapsed)
@@ -50,7 +55,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         if (!group.IsVoting) pending.Respond(node, CallStatus.NotVoter);
         else if (node.View.Clock.IsWrong) pending.Respond(node, node.ClockRejection);
         else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
-        else (proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key))).Enqueue(pending);
+        else Queue(proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key)), pending);
     }
 
     /// <summary>Ends the rounds in flight, because this node has stopped voting in their epoch.</summary>
@@ -64,4 +69,13 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     }
 
     public void OnIdle(Key key) => _busyKeys.Remove(key);
+
+    // A coordinator sends an idempotent operation to the next voter after one replica timeout. If a round takes about
+    // that long, every voter would become a proposer of the key, and they would preempt one another forever.
+    private void Queue(KeyProposer proposer, PendingOperation pending)
+    {
+        if (!pending.Operation.IsWrite && _isSlow && node.View.SpokenLevel >= 7)
+            pending.Respond(node, CallStatus.Queued);
+        proposer.Enqueue(pending);
+    }
 }

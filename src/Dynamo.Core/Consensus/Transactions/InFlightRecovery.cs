@@ -1,7 +1,10 @@
 namespace Dynamo.Core;
 
 /// <summary>Finishes the work of a transaction's coordinator for one row. It has no client.</summary>
-/// <remarks>Several nodes may do this at once. After a failure, the row's voter requests it again.</remarks>
+/// <remarks>
+/// Several nodes may do this at once. After a failure, the row's voter requests it again. Each step has its own
+/// timeout, because on slow disks one may never suffice for all of them.
+/// </remarks>
 internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin origin, RecoverRow row)
     : InFlightCalls(node, origin, "recovery", timeout: null)
 {
@@ -13,9 +16,9 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     // Each branch runs a round on the row's key, which also updates a voter that has merely missed the last one.
     protected override void Begin()
     {
-        if (row.Intent is not { } intent) Call(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
+        if (row.Intent is not { } intent) CallToCleanUp(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
         else if (intent.RecordKey is null) Resolve(intent, IntentState.Obsolete);
-        else Call(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));
+        else CallToCleanUp(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));
     }
 
     // Age alone never discards an intent: the abort and the commit compete for the same version of the record.
@@ -24,11 +27,14 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
         if (record.Failure is not null) return;
         var state = intent.StateIn(row.Key, record.Record);
         if (state != IntentState.Pending) Resolve(intent, state);
-        else Call(intent.RecordKey!, TransactionRecord.Of(record.Record)!.Abort(), after => OnRecord(intent, after));
+        else Abort(intent, TransactionRecord.Of(record.Record)!);
     }
 
+    private void Abort(Intent intent, TransactionRecord record) =>
+        CallToCleanUp(intent.RecordKey!, record.Abort(), after => OnRecord(intent, after));
+
     private void Resolve(Intent intent, IntentState state) =>
-        Call(row.Key, ConsistentOperation.Resolve(intent, state == IntentState.Committed), result =>
+        CallToCleanUp(row.Key, ConsistentOperation.Resolve(intent, state == IntentState.Committed), result =>
         {
             if (result.Failure is null) Effects.Observe(new Observation.LockRecovered(row.Key));
         });
@@ -36,9 +42,9 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     private void FinishIfIdle(CallResult read)
     {
         if (TransactionRecord.Of(read.Record) is not { } record || record.Version != row.Version) return;
-        this.ApplyAll(record, outlivesDeadline: false, failure =>
+        this.ApplyAll(record, outlivesDeadline: true, failure =>
         {
-            if (failure is null) Call(row.Key, record.Finish(), static _ => { });
+            if (failure is null) CallToCleanUp(row.Key, record.Finish(), static _ => { });
         });
     }
 }

@@ -76,6 +76,9 @@ internal enum CallStatus
 
     /// <summary>The range read succeeded.</summary>
     Rows,
+
+    /// <summary>An interim response: the voter's rounds are slow, and its result follows. Needs level 7.</summary>
+    Queued,
 }
 
 /// <summary>Phase 1 for a key. A record is returned only if its ballot exceeds <paramref name="Known"/>.</summary>

@@ -77,7 +77,8 @@ internal sealed class MessageInvariants(
     }
 
     private static bool IsRejection(CallStatus status) => status is not (CallStatus.Done or CallStatus.Unknown
-        or CallStatus.WrongSession or CallStatus.FailedOnAbsentKey or CallStatus.FailedOnExistingKey);
+        or CallStatus.WrongSession or CallStatus.FailedOnAbsentKey or CallStatus.FailedOnExistingKey
+        or CallStatus.Queued);
 
     private void CheckVote(SimulatedNode voter, Key key, Request request, PaxosReply vote)
     {
