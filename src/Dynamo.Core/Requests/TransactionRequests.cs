@@ -18,18 +18,24 @@ internal sealed record CommitRequest(ImmutableArray<TransactionAction> Actions) 
     /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>The size of the values, which <see cref="TransactionLimits.MaxBytes"/> limits.</summary>
+    /// <summary>The most actions. It is not serialized, so only the node's own APIs can raise it, by one.</summary>
+    public int MaxKeys { get; init; } = TransactionLimits.MaxKeys;
+
+    /// <summary>The most bytes of values. It is not serialized, so only the node's own APIs can raise it.</summary>
+    public int MaxBytes { get; init; } = TransactionLimits.MaxBytes;
+
+    /// <summary>The size of the values, which <see cref="MaxBytes"/> limits.</summary>
     public long Bytes => Actions.Sum(static action => (long)(action.Value?.Body.Length ?? 0));
 
     /// <summary>Returns the rejection of a malformed or oversized request, otherwise null.</summary>
     public Outcome? Validate()
     {
-        if (TransactionLimits.Validate([.. Actions.Select(static action => action.Key)]) is { } rejection)
+        if (TransactionLimits.Validate([.. Actions.Select(static action => action.Key)], MaxKeys) is { } rejection)
             return rejection;
         foreach (var action in Actions)
             if (action.FindError() is { } error) return new BadRequest($"The action on {action.Key} is invalid. {error}");
         if (Token?.Validate() is { } invalid) return new BadRequest(invalid.Message);
-        return Bytes is > TransactionLimits.MaxBytes and var bytes ? TransactionLimits.TooManyBytes(bytes) : null;
+        return Bytes > MaxBytes ? TransactionLimits.TooManyBytes(Bytes, MaxBytes) : null;
     }
 }
 
@@ -98,6 +104,9 @@ internal sealed record ReadTogetherRequest(ImmutableArray<Key> Keys) : ClientReq
     /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <inheritdoc cref="CommitRequest.MaxBytes"/>
+    public int MaxBytes { get; init; } = TransactionLimits.MaxBytes;
+
     /// <inheritdoc cref="CommitRequest.Validate"/>
     public Outcome? Validate() => TransactionLimits.Validate(Keys);
 }
@@ -119,11 +128,11 @@ internal static class TransactionLimits
     public static readonly TimeSpan TokenLifetime = TimeSpan.FromMinutes(10);
 
     /// <summary>Returns the rejection of keys that cannot be in one transaction, otherwise null.</summary>
-    public static Outcome? Validate(ImmutableArray<Key> keys)
+    public static Outcome? Validate(ImmutableArray<Key> keys, int maxKeys = MaxKeys)
     {
-        if (keys.IsEmpty) return new BadRequest($"The transaction has no keys; it needs 1 to {MaxKeys}.");
-        if (keys.Length > MaxKeys)
-            return new TooLarge($"The transaction has {keys.Length} keys; at most {MaxKeys} are allowed.");
+        if (keys.IsEmpty) return new BadRequest($"The transaction has no keys; it needs 1 to {maxKeys}.");
+        if (keys.Length > maxKeys)
+            return new TooLarge($"The transaction has {keys.Length} keys; at most {maxKeys} are allowed.");
         for (var i = 0; i < keys.Length; i++)
         {
             var key = keys[i];
@@ -138,6 +147,6 @@ internal static class TransactionLimits
         return null;
     }
 
-    public static TooLarge TooManyBytes(long bytes) =>
-        new($"The transaction's values have {bytes} bytes; at most {MaxBytes} are allowed.");
+    public static TooLarge TooManyBytes(long bytes, int maxBytes) =>
+        new($"The transaction's values have {bytes} bytes; at most {maxBytes} are allowed.");
 }

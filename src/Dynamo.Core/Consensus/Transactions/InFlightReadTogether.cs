@@ -53,7 +53,7 @@ internal sealed class InFlightReadTogether(CoordinatingNode node, RequestOrigin 
     {
         var bytes = _records.Sum(static record => record!.WithIntent(null).BodyBytes);
         if (failure is not null) End(failure);
-        else if (bytes > TransactionLimits.MaxBytes) End(TransactionLimits.TooManyBytes(bytes));
+        else if (bytes > request.MaxBytes) End(TransactionLimits.TooManyBytes(bytes, request.MaxBytes));
         else if (_hasChanged && _records.Length > 1) ReadPass();
         else End(new KeySnapshot([.. request.Keys.Select(OutcomeOf)]));
     }

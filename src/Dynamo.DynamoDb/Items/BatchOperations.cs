@@ -1,0 +1,221 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The batch operations, which run independent reads or writes in parallel.</summary>
+/// <remarks>
+/// The whole request is validated first. An item that the cluster then rejects is returned as unprocessed, unless it
+/// rejects them all.
+/// </remarks>
+internal static class BatchOperations
+{
+    private const int MaxReads = 100, MaxWrites = 25, MaxResponseBytes = 16 << 20;
+
+    // This bounds the bytes that are read in vain once the response is full.
+    private const int ParallelReads = 34;
+
+    public static async Task BatchGetItem(ApiCall call)
+    {
+        var capacity = ConsumedCapacity.Read(call);
+        var tables = ReadTableReads(call.Request);
+        List<BatchRead> reads = [];
+        foreach (var source in tables)
+        {
+            var table = await call.Catalog.Get(source.Name).ConfigureAwait(false);
+            reads.AddRange(source.Keys.Select(key => new BatchRead(source, table, key, table.KeyOf(key))));
+        }
+
+        call.SetTable(reads.Select(static read => read.Table));
+        RejectDuplicates(reads.ConvertAll(static read => read.Key));
+        var items = await ReadAll(call, reads).ConfigureAwait(false);
+
+        var response = call.Response;
+        response.WriteStartObject("Responses");
+        foreach (var table in reads.GroupBy(static read => read.Source.Label))
+        {
+            response.WriteStartArray(table.Key);
+            foreach (var read in table)
+            {
+                if (!items.TryGetValue(read.Key, out var item)) continue;
+                capacity.AddRead(read.Table, item?.Size ?? 0, read.Source.IsConsistent);
+                if (item is not null) (read.Source.Projection?.Apply(item) ?? item).Write(response);
+            }
+
+            response.WriteEndArray();
+        }
+
+        response.WriteEndObject();
+        WriteUnprocessedKeys(response, reads.Where(read => !items.ContainsKey(read.Key)));
+        capacity.WriteListTo(response);
+    }
+
+    public static async Task BatchWriteItem(ApiCall call)
+    {
+        var capacity = ConsumedCapacity.Read(call);
+        var metrics = CollectionMetrics.Read(call);
+        var requests = ReadWriteRequests(call.Request);
+        List<ItemWrite> writes = [];
+        foreach (var request in requests)
+            writes.Add(request.Parameters.On(await call.Catalog.Get(request.TableName).ConfigureAwait(false)));
+        call.SetTable(writes.Select(static write => write.Table));
+        RejectDuplicates(writes.ConvertAll(static write => write.Key));
+
+        var results = await Task.WhenAll(writes.Select(write =>
+            OrRejection(call.Service.Items.Apply(call, write, capacity.IsRequested)))).ConfigureAwait(false);
+        if (results.All(static result => result.Rejection is not null)) throw results[0].Rejection!;
+
+        var response = call.Response;
+        response.WriteStartObject("UnprocessedItems");
+        foreach (var table in requests.Where((_, i) => results[i].Rejection is not null).GroupBy(static r => r.Label))
+        {
+            response.WriteStartArray(table.Key);
+            foreach (var request in table) request.Json.WriteTo(response);
+            response.WriteEndArray();
+        }
+
+        response.WriteEndObject();
+        foreach (var (change, _) in results)
+            if (change is not null) capacity.AddWrite(change);
+        capacity.WriteListTo(response);
+        metrics.WriteTo(response, [.. writes.Where((_, i) => results[i].Rejection is null)]);
+    }
+
+    private static List<TableReads> ReadTableReads(RequestReader request)
+    {
+        List<(string Label, string Name, RequestReader Reader, JsonElement? Keys)> tables = [];
+        foreach (var table in RequestItems(request, "BatchGetItem").EnumerateObject())
+        {
+            var name = request.TableNameOf(table.Name, "requestItems");
+            var reader = request.Nested(table.Value, $"requestItems.{table.Name}.member");
+            var keys = reader.List("Keys", minCount: 1) ?? reader.Missing<JsonElement?>("Keys", null);
+            if (keys?.GetArrayLength() > MaxReads)
+                request.AddViolation(
+                    $"RequestItems.{table.Name}.member.Keys", null,
+                    $"Member must have length less than or equal to {MaxReads}");
+            tables.Add((table.Name, name, reader, keys));
+        }
+
+        request.ThrowIfInvalid();
+        if (tables.Sum(static table => table.Keys!.Value.GetArrayLength()) > MaxReads) throw TooMany("BatchGetItem");
+        return tables.ConvertAll(static table => new TableReads(
+            table.Label, table.Name, table.Reader.Json,
+            [.. table.Keys!.Value.EnumerateArray().Select(static key => Item.Read(key))],
+            RequestExpressions.Read(table.Reader.Json, ExpressionKinds.Projection).Projection,
+            table.Reader.Boolean("ConsistentRead") ?? false));
+    }
+
+    // Returns the keys that were processed, each with its item or null.
+    private static async Task<Dictionary<Key, Item?>> ReadAll(ApiCall call, List<BatchRead> reads)
+    {
+        Dictionary<Key, Item?> items = [];
+        ApiException? rejection = null;
+        var bytes = 0;
+        foreach (var chunk in reads.Chunk(ParallelReads))
+        {
+            var results = await Task.WhenAll(chunk.Select(read =>
+                OrRejection(call.Service.Items.Read(read.Key, call.Remaining)))).ConfigureAwait(false);
+            foreach (var (read, result) in chunk.Zip(results))
+            {
+                rejection ??= result.Rejection;
+                bytes += result.Value?.Item.Size ?? 0;
+                if (bytes > MaxResponseBytes) return items;
+                if (result.Rejection is null) items[read.Key] = result.Value?.Item;
+            }
+        }
+
+        return items.Count > 0 ? items : throw rejection!;
+    }
+
+    // The other parameters are repeated, so that a client can send the member as its next request.
+    private static void WriteUnprocessedKeys(Utf8JsonWriter response, IEnumerable<BatchRead> reads)
+    {
+        response.WriteStartObject("UnprocessedKeys");
+        foreach (var table in reads.GroupBy(static read => read.Source.Label))
+        {
+            response.WriteStartObject(table.Key);
+            foreach (var parameter in table.First().Source.Json.EnumerateObject())
+                if (!parameter.NameEquals("Keys")) parameter.WriteTo(response);
+            response.WriteStartArray("Keys");
+            foreach (var read in table) read.KeyAttributes.Write(response);
+            response.WriteEndArray();
+            response.WriteEndObject();
+        }
+
+        response.WriteEndObject();
+    }
+
+    private static List<WriteRequest> ReadWriteRequests(RequestReader request)
+    {
+        var tables = RequestItems(request, "BatchWriteItem");
+        int[] counts =
+        [
+            .. tables.EnumerateObject()
+                .Select(static table => RequestReader.Expect(table.Value, JsonValueKind.Array).GetArrayLength()),
+        ];
+        if (counts.Any(static count => count is 0 or > MaxWrites))
+            request.AddViolation("requestItems", RequestReader.Show(tables), "Map value must satisfy constraint: "
+                + $"[Member must have length less than or equal to {MaxWrites}, "
+                + "Member must have length greater than or equal to 1]");
+        request.ThrowIfInvalid();
+        if (counts.Sum() > MaxWrites) throw TooMany("BatchWriteItem");
+
+        List<WriteRequest> requests = [];
+        foreach (var table in tables.EnumerateObject())
+        {
+            var name = request.TableNameOf(table.Name, "requestItems");
+            foreach (var write in request.NestedList(table.Value, $"requestItems.{table.Name}.member"))
+                requests.Add(new WriteRequest(table.Name, name, write.Json, ReadWrite(write)));
+        }
+
+        return requests;
+    }
+
+    private static WriteParameters ReadWrite(RequestReader write)
+    {
+        var (kind, body) = (write.Structure("PutRequest"), write.Structure("DeleteRequest")) switch
+        {
+            ({ } put, null) => (WriteKind.Put, put),
+            (null, { } delete) => (WriteKind.Delete, delete),
+            _ => throw ApiException.Validation("A WriteRequest must contain exactly one of PutRequest or DeleteRequest"),
+        };
+        WriteParameters.CheckConstraints(body, kind);
+        body.ThrowIfInvalid();
+        return WriteParameters.ReadUnconditional(body, kind);
+    }
+
+    private static JsonElement RequestItems(RequestReader request, string operation) =>
+        request.Map("RequestItems") is { } tables && tables.GetPropertyCount() > 0
+            ? tables
+            : throw ApiException.Validation($"The requestItems parameter is required for {operation}");
+
+    private static ApiException TooMany(string operation) =>
+        ApiException.Validation($"Too many items requested for the {operation} call");
+
+    private static void RejectDuplicates(List<Key> keys)
+    {
+        if (keys.Distinct().Count() < keys.Count)
+            throw ApiException.Validation("Provided list of item keys contains duplicates");
+    }
+
+    // An unknown outcome fails the whole call, because an item that is returned as unprocessed was not written.
+    private static async Task<(T? Value, ApiException? Rejection)> OrRejection<T>(Task<T> operation)
+        where T : class?
+    {
+        try
+        {
+            return (await operation.ConfigureAwait(false), null);
+        }
+        catch (ApiException error) when (error is { Code: "ThrottlingException" } or { Status: 503 })
+        {
+            return (null, error);
+        }
+    }
+
+    // Label is the table's name or ARN as the request has it, under which the response lists the table.
+    private sealed record TableReads(
+        string Label, string Name, JsonElement Json, Item[] Keys, Projection? Projection, bool IsConsistent);
+
+    private sealed record BatchRead(TableReads Source, TableDefinition Table, Item KeyAttributes, Key Key);
+
+    private sealed record WriteRequest(string Label, string TableName, JsonElement Json, WriteParameters Parameters);
+}

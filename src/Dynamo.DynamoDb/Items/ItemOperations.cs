@@ -1,0 +1,69 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The operations on one item.</summary>
+internal static class ItemOperations
+{
+    public static async Task GetItem(ApiCall call)
+    {
+        var request = call.Request;
+        var tableName = request.TableName();
+        var keyJson = request.RequiredMap("Key");
+        var isConsistent = request.Boolean("ConsistentRead") ?? false;
+        var capacity = ConsumedCapacity.Read(call);
+        request.ThrowIfInvalid();
+        var key = Item.Read(keyJson);
+        var projection = RequestExpressions.Read(request.Json, ExpressionKinds.Projection).Projection;
+
+        var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
+        call.Table = table.Name;
+        var stored = await call.Service.Items.Read(table.KeyOf(key), call.Remaining).ConfigureAwait(false);
+
+        if (stored is { Item: var item }) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
+        if (!capacity.IsRequested) return;
+        capacity.AddRead(table, stored?.Item.Size ?? 0, isConsistent);
+        capacity.WriteTo(call.Response);
+    }
+
+    public static Task PutItem(ApiCall call) => Write(call, WriteKind.Put);
+
+    public static Task UpdateItem(ApiCall call) => Write(call, WriteKind.Update);
+
+    public static Task DeleteItem(ApiCall call) => Write(call, WriteKind.Delete);
+
+    private static async Task Write(ApiCall call, WriteKind kind)
+    {
+        var request = call.Request;
+        var tableName = request.TableName();
+        var capacity = ConsumedCapacity.Read(call);
+        WriteParameters.CheckConstraints(request, kind);
+        var returned = request.Enum("ReturnValues", "ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW");
+        var metrics = CollectionMetrics.Read(call);
+        request.ThrowIfInvalid();
+        if (kind != WriteKind.Update && returned is not (null or "NONE" or "ALL_OLD"))
+            throw ApiException.Validation("ReturnValues can only be ALL_OLD or NONE");
+        var parameters = WriteParameters.Read(request, kind, allowsLegacy: true);
+
+        var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
+        call.Table = table.Name;
+        var write = parameters.On(table);
+
+        // The charge for a write depends on the item that it replaces.
+        var needsOldItem = returned == "ALL_OLD" || capacity.IsRequested;
+        var change = await call.Service.Items.Apply(call, write, needsOldItem).ConfigureAwait(false);
+
+        if (ReturnedAttributes(returned, change, parameters.Update) is { IsEmpty: false } attributes)
+            call.Response.WriteItem("Attributes", attributes);
+        capacity.AddWrite(change);
+        capacity.WriteTo(call.Response);
+        metrics.WriteTo(call.Response, write);
+    }
+
+    private static Item? ReturnedAttributes(string? returned, ItemChange change, Update? update) => returned switch
+    {
+        "ALL_OLD" => change.Old,
+        "ALL_NEW" => change.New,
+        "UPDATED_OLD" when change.Old is { } old => update?.Updated(old),
+        "UPDATED_NEW" when change.New is { } updated => update?.Updated(updated),
+        _ => null,
+    };
+}

@@ -1,0 +1,75 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Lets one of a node's requests at a time change an item, in the order of their arrival.</summary>
+/// <remarks>
+/// It only saves failed attempts: every change is still a compare-and-set, because other nodes have their own queues.
+/// It is thread-safe.
+/// </remarks>
+internal sealed class ItemQueue(TimeProvider time)
+{
+    // The node nearest to an item's proposer wins every race for as long as it has requests. It therefore pauses for
+    // the length of one turn after this many, so that the other nodes are not starved.
+    private const int TurnsBetweenPauses = 8;
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _lock = new();
+
+    // A key is present while a request has its turn. Its value is null until a second request arrives.
+    private readonly Dictionary<Key, Waiters?> _busy = [];
+
+    /// <summary>Waits for an item's turn. Returns false at the timeout; otherwise call <see cref="Leave"/>.</summary>
+    public ValueTask<bool> Enter(Key key, TimeSpan timeout)
+    {
+        TaskCompletionSource<TimeSpan> turn;
+        lock (_lock)
+        {
+            if (_busy.TryAdd(key, null)) return new ValueTask<bool>(true);
+            turn = new TaskCompletionSource<TimeSpan>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var waiters = _busy[key] ??= new Waiters { TurnBeganAt = time.GetTimestamp() };
+            waiters.Queue.Enqueue(turn);
+        }
+
+        return new ValueTask<bool>(Wait(turn, timeout));
+    }
+
+    /// <summary>Passes an item's turn to the request that has waited longest.</summary>
+    public void Leave(Key key)
+    {
+        lock (_lock)
+        {
+            if (_busy[key] is { } waiters)
+            {
+                var pause = ++waiters.Turns % TurnsBetweenPauses == 0 ? PauseAfter(waiters.TurnBeganAt) : TimeSpan.Zero;
+                waiters.TurnBeganAt = time.GetTimestamp();
+                while (waiters.Queue.TryDequeue(out var next))
+                    if (next.TrySetResult(pause)) return;
+            }
+
+            _busy.Remove(key);
+        }
+    }
+
+    private TimeSpan PauseAfter(long turnBeganAt) =>
+        TimeSpan.FromTicks(Math.Clamp(time.GetElapsedTime(turnBeganAt).Ticks, MinPause.Ticks, MaxPause.Ticks));
+
+    private async Task<bool> Wait(TaskCompletionSource<TimeSpan> turn, TimeSpan timeout)
+    {
+        await ((Task)turn.Task).WaitAsync(timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A turn that arrives together with the timeout is taken, because nothing else would pass it on.
+        if (turn.TrySetCanceled()) return false;
+        await Task.Delay(await turn.Task.ConfigureAwait(false), time).ConfigureAwait(false);
+        return true;
+    }
+
+    private sealed class Waiters
+    {
+        /// <summary>The waiting requests. Each is completed with the pause that it must make.</summary>
+        public Queue<TaskCompletionSource<TimeSpan>> Queue { get; } = new();
+
+        public int Turns { get; set; }
+
+        public long TurnBeganAt { get; set; }
+    }
+}

@@ -1,0 +1,18 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The parts of responses that the item operations share.</summary>
+internal static class ItemResponses
+{
+    /// <summary>Writes an item as a member of the current object.</summary>
+    public static void WriteItem(this Utf8JsonWriter writer, string name, Item item)
+    {
+        writer.WritePropertyName(name);
+        item.Write(writer);
+    }
+
+    /// <summary>Attributes a call to a table in metrics and traces, unless it concerns several.</summary>
+    public static void SetTable(this ApiCall call, IEnumerable<TableDefinition> tables) =>
+        call.Table = tables.Select(static table => table.Name).Distinct().ToList() is [var only] ? only : null;
+}

@@ -1,0 +1,117 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The kinds of <see cref="WriteParameters"/>, named like the members of a transaction's action.</summary>
+internal enum WriteKind
+{
+    ConditionCheck,
+    Put,
+    Delete,
+    Update,
+}
+
+/// <summary>A put, update, delete or condition check, validated as far as is possible without its table.</summary>
+/// <param name="Kind">The kind of write.</param>
+/// <param name="Attributes">The whole item for a put, otherwise its key.</param>
+internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
+{
+    public Condition? Condition { get; private init; }
+
+    public Update? Update { get; private init; }
+
+    /// <summary>Whether the error for a failed condition includes the item.</summary>
+    public bool ReturnsItemOnFailure { get; private init; }
+
+    /// <summary>Records the constraint violations of the members that all writes have.</summary>
+    public static void CheckConstraints(RequestReader request, WriteKind kind)
+    {
+        request.RequiredMap(MemberOf(kind));
+        request.Enum("ReturnValuesOnConditionCheckFailure", "ALL_OLD", "NONE");
+    }
+
+    /// <summary>Reads a write that has passed <see cref="CheckConstraints"/>.</summary>
+    public static WriteParameters Read(RequestReader request, WriteKind kind, bool allowsLegacy)
+    {
+        var write = ReadUnconditional(request, kind);
+        var kinds = ExpressionKinds.Condition;
+        if (kind == WriteKind.Update) kinds |= ExpressionKinds.Update;
+        if (!allowsLegacy) kinds |= ExpressionKinds.NoLegacy;
+        var expressions = RequestExpressions.Read(request.Json, kinds);
+        return write with
+        {
+            Condition = expressions.Condition,
+            Update = expressions.Update,
+            ReturnsItemOnFailure = request.String("ReturnValuesOnConditionCheckFailure") == "ALL_OLD",
+        };
+    }
+
+    /// <summary>Reads only the item or key of a write.</summary>
+    public static WriteParameters ReadUnconditional(RequestReader request, WriteKind kind)
+    {
+        var attributes = Item.Read(request.RequiredMap(MemberOf(kind)));
+        return kind != WriteKind.Put || attributes.Size <= Item.MaxSize
+            ? new WriteParameters(kind, attributes)
+            : throw ApiException.Validation("Item size has exceeded the maximum allowed size");
+    }
+
+    /// <summary>Validates the write against a table's keys and indexes.</summary>
+    public ItemWrite On(TableDefinition table)
+    {
+        var key = Kind == WriteKind.Put ? table.KeyOfItem(Attributes) : table.KeyOf(Attributes);
+        if (Kind == WriteKind.Put) IndexTerms.Validate(table, Attributes);
+        Update?.CheckKeysUntouched(table.Keys);
+        return new ItemWrite(this, table, key);
+    }
+
+    private static string MemberOf(WriteKind kind) => kind == WriteKind.Put ? "Item" : "Key";
+}
+
+/// <summary>A write that is valid for its table.</summary>
+internal sealed record ItemWrite(WriteParameters Parameters, TableDefinition Table, Key Key)
+{
+    /// <summary>Whether the write does not depend on the old item.</summary>
+    public bool IsBlind => Parameters is { Kind: WriteKind.Put or WriteKind.Delete, Condition: null };
+
+    /// <summary>Returns the write for the table's current definition, which may have gained an index.</summary>
+    public ItemWrite On(TableDefinition table)
+    {
+        if (table.Id != Table.Id) throw ApiException.ResourceNotFound();
+        return table.SchemaVersion == Table.SchemaVersion ? this : Parameters.On(table);
+    }
+
+    /// <summary>Returns the effect of the write on an item, or on none.</summary>
+    /// <exception cref="ApiException">The condition is false, or the update cannot be applied to this item.</exception>
+    public ItemChange Evaluate(Item? old)
+    {
+        if (Parameters.Condition?.Matches(old) == false) throw ConditionFailure(old);
+        return new ItemChange(Table, old, Parameters.Kind switch
+        {
+            WriteKind.Put => Parameters.Attributes,
+            WriteKind.Update => Updated(old),
+            WriteKind.Delete => null,
+            _ => old,
+        });
+    }
+
+    private Item? Updated(Item? old)
+    {
+        if (Parameters.Update is not { } update) return old ?? Parameters.Attributes;
+        if (old is null && !update.CreatesItem) return null;
+        var updated = update.Apply(old ?? Parameters.Attributes);
+        IndexTerms.ValidateUpdate(Table, old, updated);
+        return updated;
+    }
+
+    private ApiException ConditionFailure(Item? old) => Parameters.ReturnsItemOnFailure && old is not null
+        ? ApiException.ConditionalCheckFailed(writer => writer.WriteItem("Item", old))
+        : ApiException.ConditionalCheckFailed();
+}
+
+/// <summary>The effect of a write.</summary>
+/// <param name="Table">The item's table.</param>
+/// <param name="Old">The item before the write; null if it did not exist or was not read.</param>
+/// <param name="New">The item after the write; null if it does not exist.</param>
+internal sealed record ItemChange(TableDefinition Table, Item? Old, Item? New)
+{
+    /// <summary>Returns the value to store, or null for a delete.</summary>
+    public Value? Encode() => New is null ? null : StoredItem.Encode(Table, New);
+}

@@ -1,0 +1,121 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The operations that read or write several items atomically.</summary>
+internal static class TransactionOperations
+{
+    /// <summary>The most items in a transaction.</summary>
+    public const int MaxItems = 100;
+
+    /// <summary>The limit on the total size of a transaction's items, as DynamoDB counts it.</summary>
+    public const int MaxItemBytes = 4 << 20;
+
+    /// <summary>The limit on the stored values of those items, which also hold lengths, types and index terms.</summary>
+    public const int MaxStoredBytes = 4 * MaxItemBytes;
+
+    private const int MaxTokenLength = 36;
+
+    public static async Task TransactGetItems(ApiCall call)
+    {
+        var request = call.Request;
+        var actions = ReadActions(request);
+        var capacity = ConsumedCapacity.Read(call, isTransaction: true);
+        var gets = actions.Select(static action => action.RequiredStructure("Get")).ToList();
+        var keyMaps = gets.ConvertAll(static get => get.RequiredMap("Key"));
+        request.ThrowIfInvalid();
+        var tableNames = gets.ConvertAll(static get => get.TableName());
+        var keyItems = keyMaps.ConvertAll(static key => Item.Read(key));
+        var projections = gets.ConvertAll(static get =>
+            RequestExpressions.Read(get.Json, ExpressionKinds.Projection | ExpressionKinds.NoLegacy).Projection);
+
+        var tables = await FindTables(call, tableNames).ConfigureAwait(false);
+        var keys = Cancellation.ForEach(tables.Count, i => tables[i].KeyOf(keyItems[i]));
+        RejectDuplicates(keys);
+        var read = new ReadTogetherRequest([.. keys]) { Timeout = call.Remaining, MaxBytes = MaxStoredBytes };
+        var outcome = await call.Node.Execute(read).ConfigureAwait(false);
+        if (outcome is not KeySnapshot snapshot) throw ApiException.From(outcome);
+        var items = snapshot.Values.Select(static value => StoredItem.From(value)?.Item).ToList();
+        RejectLarge(items);
+
+        call.Response.WriteStartArray("Responses");
+        foreach (var (i, item) in items.Index())
+        {
+            capacity.AddRead(tables[i], item?.Size ?? 0, isConsistent: true);
+            call.Response.WriteStartObject();
+            if (item is not null) call.Response.WriteItem("Item", projections[i]?.Apply(item) ?? item);
+            call.Response.WriteEndObject();
+        }
+
+        call.Response.WriteEndArray();
+        capacity.WriteListTo(call.Response);
+    }
+
+    public static async Task TransactWriteItems(ApiCall call)
+    {
+        var request = call.Request;
+        var actions = ReadActions(request);
+        var capacity = ConsumedCapacity.Read(call, isTransaction: true);
+        var metrics = CollectionMetrics.Read(call);
+        var tokenName = request.String("ClientRequestToken", minLength: 1, MaxTokenLength);
+        var bodies = actions.Select(ReadBody).ToList();
+        request.ThrowIfInvalid();
+        var tableNames = bodies.ConvertAll(static body => body.Reader.TableName());
+        var parameters = bodies.ConvertAll(static body => WriteParameters.Read(body.Reader, body.Kind, allowsLegacy: false));
+        RejectLarge(parameters.Select(static write => write.Attributes));
+
+        var tables = await FindTables(call, tableNames).ConfigureAwait(false);
+        var writes = Cancellation.ForEach(tables.Count, i => parameters[i].On(tables[i]));
+        RejectDuplicates([.. writes.Select(static write => write.Key)]);
+        var token = tokenName is null ? null : new IdempotencyToken(call, tokenName);
+        var changes = await new WriteTransaction(call, writes, token, capacity.IsRequested).Run().ConfigureAwait(false);
+
+        // Like DynamoDB, this charges a repetition for reads.
+        foreach (var (i, write) in writes.Index())
+        {
+            if (changes is null) capacity.AddRead(write.Table, write.Parameters.Attributes.Size, isConsistent: true);
+            else capacity.AddWrite(changes[i]);
+        }
+
+        capacity.WriteListTo(call.Response);
+        metrics.WriteTo(call.Response, writes);
+    }
+
+    /// <summary>Throws if items are too large for one transaction.</summary>
+    public static void RejectLarge(IEnumerable<Item?> items)
+    {
+        if (items.Sum(static item => (long)(item?.Size ?? 0)) > MaxItemBytes)
+            throw ApiException.Validation("Transaction request cannot be larger than 4 MB");
+    }
+
+    // The count is checked before a reader is built for each element of what may be a huge list.
+    private static IReadOnlyList<RequestReader> ReadActions(RequestReader request)
+    {
+        request.List("TransactItems", minCount: 1, MaxItems);
+        request.ThrowIfInvalid();
+        return request.RequiredStructures("TransactItems");
+    }
+
+    private static (WriteKind Kind, RequestReader Reader) ReadBody(RequestReader action)
+    {
+        if (Array.FindAll(Enum.GetValues<WriteKind>(), kind => action.Has(kind.ToString())) is not [var only])
+            throw ApiException.Validation("TransactItems can only contain one of Check, Put, Update or Delete");
+        var body = action.RequiredStructure(only.ToString());
+        WriteParameters.CheckConstraints(body, only);
+        if (only == WriteKind.ConditionCheck) body.RequiredString("ConditionExpression");
+        if (only == WriteKind.Update) body.RequiredString("UpdateExpression");
+        return (only, body);
+    }
+
+    private static async Task<List<TableDefinition>> FindTables(ApiCall call, List<string> names)
+    {
+        List<TableDefinition> tables = [];
+        foreach (var name in names) tables.Add(await call.Catalog.Get(name).ConfigureAwait(false));
+        call.SetTable(tables);
+        return tables;
+    }
+
+    private static void RejectDuplicates(Key[] keys)
+    {
+        if (keys.Distinct().Count() < keys.Length)
+            throw ApiException.Validation("Transaction request cannot include multiple operations on one item");
+    }
+}
