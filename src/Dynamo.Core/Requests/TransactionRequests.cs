@@ -147,6 +147,6 @@ internal static class TransactionLimits
         return null;
     }
 
-    public static TooLarge TooManyBytes(long bytes, int maxBytes) =>
+    public static TooLarge TooManyBytes(long bytes, int maxBytes = MaxBytes) =>
         new($"The transaction's values have {bytes} bytes; at most {maxBytes} are allowed.");
 }

@@ -8,10 +8,10 @@ namespace Dynamo.DynamoDb;
 /// <code>
 ///   value:  outcome (1 byte) | SHA-256 of the request
 /// </code>
-/// A call commits or cancels only by replacing the version of this key that it read when it began. So at most one copy
-/// of a request commits, and a copy that is in flight cannot commit after another was reported as canceled. A call that
-/// begins after a cancellation is evaluated again. Core's own tokens do not fit, because they identify the evaluated
-/// writes, which differ between attempts.
+/// A call commits only by replacing the version of this key that it read when it began, and a cancellation changes that
+/// version too. So at most one copy of a request commits, and a copy that is in flight cannot commit after another was
+/// reported as canceled. A call that begins after a cancellation is evaluated again. Core's own tokens do not fit,
+/// because they identify the evaluated writes, which differ between attempts.
 /// </remarks>
 internal sealed class IdempotencyToken(ApiCall call, string name)
 {
@@ -52,18 +52,21 @@ internal sealed class IdempotencyToken(ApiCall call, string name)
     /// <summary>Records a cancellation. Returns false if another copy of the request has committed instead.</summary>
     public async Task<bool> TryCancel(TokenRecord seen)
     {
-        var options = new PutOptions { Timeout = call.Remaining, Ttl = Lifetime };
-        var write = new ConsistentWriteRequest(_key, ValueOf(CanceledMark), WriteCondition.Unchanged, options)
+        while (!seen.IsCommitted)
         {
-            Context = seen.Context,
-            MayWriteTables = true,
-        };
-        return await call.Node.Execute(write).ConfigureAwait(false) switch
-        {
-            Stored => true,
-            ConditionFailed => !(await Read().ConfigureAwait(false)).IsCommitted,
-            var failure => throw ApiException.From(failure),
-        };
+            var options = new PutOptions { Timeout = ItemStore.TimeToWrite(call), Ttl = Lifetime };
+            var write = new ConsistentWriteRequest(_key, ValueOf(CanceledMark), WriteCondition.Unchanged, options)
+            {
+                Context = seen.Context,
+                MayWriteTables = true,
+            };
+            var outcome = await call.Node.Execute(write).ConfigureAwait(false);
+            if (outcome is Stored) return true;
+            if (outcome is not ConditionFailed) throw ApiException.From(outcome);
+            seen = await Read().ConfigureAwait(false);
+        }
+
+        return false;
     }
 
     private static byte[] Hash(JsonElement request)
