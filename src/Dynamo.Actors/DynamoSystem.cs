@@ -213,6 +213,9 @@ public sealed partial class DynamoSystem
     /// <summary>Returns a snapshot of the node's metrics.</summary>
     public NodeReading Reading() => _wiring.Telemetry.Read();
 
+    /// <summary>The node's telemetry, for the servers in front of it.</summary>
+    internal NodeTelemetry Telemetry => _wiring.Telemetry;
+
     /// <inheritdoc cref="SummaryCollector"/>
     internal SummaryCollector Summaries => _wiring.Summaries;
 

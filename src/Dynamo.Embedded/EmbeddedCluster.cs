@@ -29,8 +29,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private volatile ImmutableSortedDictionary<NodeId, EmbeddedMember> _members =
         ImmutableSortedDictionary<NodeId, EmbeddedMember>.Empty;
 
-    private int _nextPort, _nextRiakPort;
-    private volatile bool _servesHttp;
+    private int _nextPort, _nextRiakPort, _nextDynamoDbPort;
+    private volatile bool _isServing;
     private volatile EmbeddedCluster? _linked;
 
     // True until the initial nodes exist. With in-memory storage, those start empty without having lost any data.
@@ -48,6 +48,10 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <summary>All nodes that were started, including those that are down or have left, ordered by name.</summary>
     public IReadOnlyList<EmbeddedMember> Nodes => [.. _members.Values];
 
+    /// <summary>The endpoint of node1's DynamoDB API; empty without <see cref="EmbeddedOptions.DynamoDbPort"/>.</summary>
+    /// <remarks>For the other nodes, use <see cref="EmbeddedMember.DynamoDbUrl"/>.</remarks>
+    public string DynamoDbUrl => this["node1"].DynamoDbUrl;
+
     /// <summary>The node with the given name.</summary>
     /// <exception cref="ArgumentException">The node does not exist.</exception>
     public EmbeddedMember this[string name] =>
@@ -59,11 +63,13 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     public static EmbeddedCluster Start(int nodes) => Start(new EmbeddedOptions { Nodes = nodes });
 
     /// <summary>Starts a cluster without HTTP, and blocks until all nodes are connected.</summary>
-    /// <remarks>To serve HTTP, use <see cref="StartAsync"/>.</remarks>
+    /// <remarks>To serve HTTP or the DynamoDB API, use <see cref="StartAsync"/>.</remarks>
     /// <exception cref="EmbeddedStartException">The options are invalid, or a data directory is unusable.</exception>
     public static EmbeddedCluster Start(EmbeddedOptions options)
     {
         if (options.HttpPort is not null) throw new EmbeddedStartException("Use StartAsync to start a cluster with an HttpPort.");
+        if (options.DynamoDbPort is not null)
+            throw new EmbeddedStartException("Use StartAsync to start a cluster with a DynamoDbPort.");
         return StartAsync(options).GetAwaiter().GetResult();
     }
 
@@ -83,12 +89,14 @@ public sealed class EmbeddedCluster : IAsyncDisposable
             cluster._isNew = false;
             foreach (var node in nodes) node.Start();
             await cluster.WhenConnected().ConfigureAwait(false);
-            if (options.HttpPort is not { } port) return cluster;
-            (cluster._nextPort, cluster._nextRiakPort, cluster._servesHttp) = (port, options.RiakPort ?? 0, true);
+            cluster._nextPort = options.HttpPort ?? 0;
+            cluster._nextRiakPort = options.RiakPort ?? 0;
+            cluster._nextDynamoDbPort = options.DynamoDbPort ?? 0;
+            cluster._isServing = true;
             // Initial members first, and node2 before node10, so that node i serves on port + i - 1.
             foreach (var member in cluster._members.Values
                 .OrderBy(m => !initialMembers.ContainsKey(m.Name)).ThenBy(static m => m.Name.Name.Length).ThenBy(static m => m.Name))
-                await member.Serve(cluster.NextPort(), cluster.NextRiakPort(), options).ConfigureAwait(false);
+                await cluster.Serve(member, options.IsDynamoDbOptional).ConfigureAwait(false);
             return cluster;
         }
         catch (Exception fault)
@@ -221,9 +229,19 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         }
     }
 
-    private int NextPort()
+    // Starts the configured servers that a member does not run yet.
+    private async Task Serve(EmbeddedMember member, bool isDynamoDbOptional)
     {
-        lock (_membersLock) return _nextPort == 0 ? 0 : _nextPort++;
+        if (_options.HttpPort is not null && member.Url.Length == 0)
+            await member.Serve(NextPort(ref _nextPort), NextRiakPort(), _options).ConfigureAwait(false);
+        if (_options.DynamoDbPort is not null && member.DynamoDbUrl.Length == 0)
+            await member.ServeDynamoDb(NextPort(ref _nextDynamoDbPort), _options, isDynamoDbOptional)
+                .ConfigureAwait(false);
+    }
+
+    private int NextPort(ref int next)
+    {
+        lock (_membersLock) return next == 0 ? 0 : next++;
     }
 
     private int? NextRiakPort()
@@ -430,8 +448,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         try
         {
             member.Boot()?.Start();
-            if (_servesHttp && member.Url.Length == 0)
-                await member.Serve(NextPort(), NextRiakPort(), _options).ConfigureAwait(false);
+            // A taken DynamoDB port does not prevent the join, because clients can use the other nodes.
+            if (_isServing) await Serve(member, isDynamoDbOptional: true).ConfigureAwait(false);
             return null;
         }
         catch (Exception fault) when (fault is StorageOpenException or HttpStartException)

@@ -1,9 +1,11 @@
 using System.Text;
 using Dynamo.Client;
 using Dynamo.Core;
+using Dynamo.DynamoDb;
 using Dynamo.Http;
 using Dynamo.Riak;
 using Dynamo.Storage;
+using Dynamo.Telemetry;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Dynamo.Embedded;
@@ -18,6 +20,7 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     private readonly Lock _lock = new();
     private DynamoHttp? _http;
     private DynamoRiak? _riak;
+    private DynamoDbServer? _dynamoDb;
 
     internal EmbeddedMember(EmbeddedNodePort port, Func<bool, IReadOnlyList<StoreChange>, EmbeddedNode> boot, TimeSpan defaultTimeout)
     {
@@ -37,6 +40,9 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
 
     /// <summary>The port of the node's Riak-compatible Protocol Buffers API; 0 if it serves none.</summary>
     public int RiakPort => _riak?.Port ?? 0;
+
+    /// <summary>The endpoint of the node's DynamoDB API; empty if it serves none.</summary>
+    public string DynamoDbUrl => _dynamoDb?.Url ?? "";
 
     /// <summary>The node's low-level API, for arbitrary requests, listings and status.</summary>
     public INodePort Port => _port;
@@ -191,23 +197,42 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
 
     internal async Task Serve(int port, int? riakPort, EmbeddedOptions options)
     {
-        var httpOptions = new HttpOptions
-        {
-            Port = port,
-            MaxValueBytes = options.Settings.MaxValueBytes,
-            BearerToken = options.HttpToken,
-            Certificate = options.HttpCertificate,
-            CertificatePassword = options.HttpCertificatePassword,
-            RequireStartTls = options.RiakRequiresTls,
-            Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
-        };
+        var httpOptions = HttpOptionsOf(port, options);
         _http = await DynamoHttp.StartAsync(_port, httpOptions).ConfigureAwait(false);
         if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, httpOptions with { Port = at }).ConfigureAwait(false);
     }
 
-    /// <summary>Stops the node and its HTTP and Protocol Buffers servers.</summary>
+    internal async Task ServeDynamoDb(int port, EmbeddedOptions options, bool isOptional)
+    {
+        try
+        {
+            _dynamoDb = await DynamoDbServer.StartAsync(
+                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings.RequestTimeout)
+                .ConfigureAwait(false);
+        }
+        catch (HttpStartException fault) when (isOptional)
+        {
+            var message = $"{fault.Message} {Name} does not serve the DynamoDB API.";
+            options.Log?.Invoke(new NodeEvent(EventLevel.Warning, EventNames.HttpFault, "dynamo.http", message));
+        }
+    }
+
+    private static HttpOptions HttpOptionsOf(int port, EmbeddedOptions options) => new()
+    {
+        Port = port,
+        MaxValueBytes = options.Settings.MaxValueBytes,
+        BearerToken = options.HttpToken,
+        Certificate = options.HttpCertificate,
+        CertificatePassword = options.HttpCertificatePassword,
+        RequireStartTls = options.RiakRequiresTls,
+        Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
+    };
+
+    /// <summary>Stops the node and its servers.</summary>
     public async ValueTask DisposeAsync()
     {
+        if (_dynamoDb is not null) await _dynamoDb.DisposeAsync().ConfigureAwait(false);
+        _dynamoDb = null;
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);
         _riak = null;
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);

@@ -28,6 +28,10 @@ internal sealed class EmbeddedNodePort(
 
     public bool IsUp => _node is not null;
 
+    public ClusterView? View => _node?.View;
+
+    public NodeTelemetry? Telemetry => _node?.Telemetry;
+
     public EmbeddedNode? Node
     {
         get => _node;

@@ -1,4 +1,5 @@
 using Dynamo.Core;
+using Dynamo.DynamoDb;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
@@ -42,6 +43,17 @@ public sealed record EmbeddedOptions
     /// Requires <see cref="HttpCertificate"/>.
     /// </summary>
     public bool RiakRequiresTls { get; init; }
+
+    /// <summary>The DynamoDB API port of node1, incremented for each further node; null (default): off.</summary>
+    /// <remarks>With 0, free ports are used. The endpoint is <see cref="EmbeddedCluster.DynamoDbUrl"/>.</remarks>
+    public int? DynamoDbPort { get; init; }
+
+    /// <summary>The access keys of the DynamoDB API. Without any (the default), all credentials are accepted.</summary>
+    /// <remarks>At least one is required if both <see cref="HttpToken"/> and <see cref="DynamoDbPort"/> are set.</remarks>
+    public IReadOnlyList<AccessKey> DynamoDbAccessKeys { get; init; } = [];
+
+    /// <summary>Whether an initial node starts without the DynamoDB API if its port is taken.</summary>
+    internal bool IsDynamoDbOptional { get; init; }
 
     /// <summary>The bearer token that every request except /ping must carry; null (default) for none.</summary>
     public string? HttpToken { get; init; }

@@ -10,6 +10,12 @@ namespace Dynamo.Http;
 /// </remarks>
 internal interface IInternalNodePort : INodePort
 {
+    /// <summary>The node's current view of the cluster; null while it is down.</summary>
+    ClusterView? View => null;
+
+    /// <summary>The node's telemetry; null while it is down.</summary>
+    NodeTelemetry? Telemetry => null;
+
     /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
     bool MayLackType(string name);
 
@@ -26,6 +32,10 @@ internal interface IInternalNodePort : INodePort
 /// <summary>The operations of <see cref="IInternalNodePort"/> on any port, with defaults for other ports.</summary>
 internal static class NodePortExtensions
 {
+    public static ClusterView? View(this INodePort node) => (node as IInternalNodePort)?.View;
+
+    public static NodeTelemetry? Telemetry(this INodePort node) => (node as IInternalNodePort)?.Telemetry;
+
     public static bool MayLackType(this INodePort node, string name) =>
         node is IInternalNodePort port && port.MayLackType(name);
 

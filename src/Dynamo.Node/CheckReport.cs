@@ -21,6 +21,7 @@ internal static class CheckReport
         http_tls = config.HttpCertificate is not null,
         http_url = config.HttpPort == 0 ? null : config.AnnouncedHttp(config.HttpPort),
         riak_port = config.RiakPort,
+        dynamodb_port = config.DynamoDbPort,
         has_token = HasToken(config),
         remote_host = config.Akka.Host,
         bind_host = config.Akka.BindHost.Length > 0 ? config.Akka.BindHost : config.Akka.Host,
@@ -32,6 +33,7 @@ internal static class CheckReport
         riak_exposure = config.RiakPort is { } port
             ? DynamoRiak.PlaintextWarning(port, config.HttpCertificate is not null, config.RiakRequiresTls)
             : "",
+        dynamodb_exposure = HostedNode.DynamoDbExposure(config),
         token_file_warnings = config.TokenFileWarnings.Select(static warning => warning.Message),
         certificates = Certificates(config)
             .Select(static c => new { listener = c.Listener, subject = c.Subject, not_after = c.NotAfter.UtcDateTime }),

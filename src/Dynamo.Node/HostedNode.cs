@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Dynamo.Actors;
 using Dynamo.Core;
+using Dynamo.DynamoDb;
 using Dynamo.Http;
 using Dynamo.Riak;
 using Dynamo.Storage;
@@ -30,6 +31,7 @@ public sealed class HostedNode : IAsyncDisposable
     private ActorSystem? _system;
     private DynamoHttp? _http;
     private DynamoRiak? _riak;
+    private DynamoDbServer? _dynamoDb;
     private int _disposed;
 
     private HostedNode(NodeConfig config, Action<NodeEvent>? log)
@@ -51,6 +53,9 @@ public sealed class HostedNode : IAsyncDisposable
 
     /// <summary>The Riak Protocol Buffers port; 0 if it is disabled.</summary>
     public int RiakPort => _riak?.Port ?? 0;
+
+    /// <summary>The endpoint of the DynamoDB API for local clients; empty if it is disabled.</summary>
+    public string DynamoDbUrl => _dynamoDb?.Url ?? "";
 
     /// <summary>The current actors, which are replaced when the node restarts with an empty store.</summary>
     public DynamoSystem Actors { get; private set; } = null!;
@@ -86,7 +91,8 @@ public sealed class HostedNode : IAsyncDisposable
     public async Task Drain()
     {
         using var limit = new CancellationTokenSource(_config.HttpDrainTimeout);
-        await Task.WhenAll(_http?.Drain(limit.Token) ?? Task.CompletedTask, _riak?.Drain(limit.Token) ?? Task.CompletedTask).ConfigureAwait(false);
+        Task?[] servers = [_http?.Drain(limit.Token), _riak?.Drain(limit.Token), _dynamoDb?.Drain(limit.Token)];
+        await Task.WhenAll(servers.OfType<Task>()).ConfigureAwait(false);
         // An HTTP request may need several requests of the node, so the node accepts them until here.
         await Actors.Drain(limit.Token).ConfigureAwait(false);
     }
@@ -99,6 +105,7 @@ public sealed class HostedNode : IAsyncDisposable
         // WhenAny ignores a failure, which callers observe through Ended.
         await Task.WhenAny(Ended).ConfigureAwait(false);
         // Stop the listeners first so that no requests arrive, and the store last, after its writers.
+        if (_dynamoDb is not null) await _dynamoDb.DisposeAsync().ConfigureAwait(false);
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);
         _backupJob?.Dispose();
@@ -128,15 +135,27 @@ public sealed class HostedNode : IAsyncDisposable
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
             Log = new HttpLog(nodeEvent => Actors.Say(nodeEvent)),
         };
-        foreach (var warning in (string[])[_config.Exposure(), options.Warning])
+        foreach (var warning in (string[])[_config.Exposure(), options.Warning, DynamoDbExposure(_config)])
             if (warning.Length > 0) Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", Self)));
         foreach (var (file, message, _) in _config.TokenFileWarnings.Where(static warning => warning.IsPipe))
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
+        if (_config.DynamoDbPort is { } dynamoDb)
+            _dynamoDb = await DynamoDbServer.StartAsync(
+                port, options with { Port = dynamoDb }, [.. _config.DynamoDbAccessKeys.Select(AccessKeyOf)],
+                _config.Node.Settings.RequestTimeout).ConfigureAwait(false);
         ConnectActorsToHttp();
         Ended = Supervise(port);
     }
+
+    /// <summary>Returns a warning if the DynamoDB port is exposed without access keys or TLS; otherwise "".</summary>
+    internal static string DynamoDbExposure(NodeConfig config) => config.DynamoDbPort is null ? ""
+        : DynamoDbServer.ExposureWarning(
+            config.HttpHost, hasKeys: config.DynamoDbAccessKeys.Length > 0, hasTls: config.HttpCertificate is not null);
+
+    private static AccessKey AccessKeyOf(AccessKeySetting key) =>
+        new(key.Id, Enum.Parse<Right>(key.May, ignoreCase: true)) { Secret = key.Secret, SecretFile = key.File };
 
     private void ConnectActorsToHttp()
     {

@@ -18,6 +18,8 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
     public NodeId Self => _node.Self;
     public Founding Founding => _node.Founding;
     public Ring Ring => _node.Ring;
+    public ClusterView? View => _node.View;
+    public NodeTelemetry? Telemetry => _node.Telemetry;
     public Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);
     public Overloaded? Refusal() => _node.Refusal();
     public IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel) => _node.List(request, cancel);

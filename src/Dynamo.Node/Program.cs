@@ -31,6 +31,7 @@ try
     if (config.Storage is not null) SqliteLibrary.Load();
     await using var node = await HostedNode.StartAsync(config);
     Print($"{self} listening on {node.ListenUrl} ({node.Actors.Address})");
+    if (node.DynamoDbUrl.Length > 0) Print($"{self} serves the DynamoDB API on port {new Uri(node.DynamoDbUrl).Port}");
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
     return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");

@@ -63,6 +63,8 @@ public static class EventNames
     public const string SecretRefused = "secret_refused";
     public const string TokenFileWarning = "token_file_warning";
     public const string RehearsalFailed = "rehearsal_failed";
+    /// <summary>The background work for DynamoDB tables has failed, and will be retried.</summary>
+    public const string SweepFailed = "sweep_failed";
     public const string HttpFault = "http_fault";
     public const string Fault = "fault";
     public const string Akka = "akka";

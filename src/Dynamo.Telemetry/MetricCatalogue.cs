@@ -37,10 +37,18 @@ public static class MetricCatalogue
     public static readonly Metric CommitWrites = Distribution(
         "dynamo_storage_commit_writes", "", "Writes per storage transaction.", static node => node.Store.BatchWrites);
 
+    /// <summary>The latency of DynamoDB API calls, in seconds.</summary>
+    internal static readonly Metric DynamoDbDuration = new(
+        "dynamo_dynamodb_request_duration_seconds", MetricKind.Histogram, "s",
+        "Time to serve a call of the DynamoDB API, by operation, table and outcome.", static _ => [])
+    {
+        ReadBuckets = static node => node.DynamoDbCalls,
+    };
+
     public static readonly ImmutableArray<Metric> All =
     [
         .. new NodeCounters().Snapshot().Keys.Select(Counter),
-        RequestDuration, GetSiblings, GetBytes, PutBytes,
+        RequestDuration, GetSiblings, GetBytes, PutBytes, DynamoDbDuration,
         Gauge("dynamo_requests_in_flight", "Requests being coordinated here.", static node => node.RequestsInFlight),
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
             "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",

@@ -23,6 +23,9 @@ public static class NodeMeter
     private static readonly Histogram<double> PutBytes = CreateHistogram(MetricCatalogue.PutBytes, Histogram.Bytes);
     private static readonly Histogram<double> CommitDuration = CreateHistogram(MetricCatalogue.CommitDuration, Histogram.Seconds);
     private static readonly Histogram<double> CommitWrites = CreateHistogram(MetricCatalogue.CommitWrites, Histogram.Numbers);
+    private static readonly Histogram<double> DynamoDbDuration =
+        CreateHistogram(MetricCatalogue.DynamoDbDuration, Histogram.Seconds);
+
     private static ImmutableArray<NodeTelemetry> _nodes = [];
     private static bool _hasInstruments;
 
@@ -58,6 +61,16 @@ public static class NodeMeter
         {
             PutBytes.Record(ended.Bytes, TagsOf(node));
         }
+    }
+
+    internal static void RecordDynamoDbCall(NodeTelemetry node, DynamoDbCall call)
+    {
+        if (!DynamoDbDuration.Enabled) return;
+        var tags = TagsOf(node);
+        tags.Add("operation", call.Operation);
+        tags.Add("table", call.Table);
+        tags.Add("outcome", call.Outcome);
+        DynamoDbDuration.Record(call.Took.TotalSeconds, tags);
     }
 
     internal static void RecordCommit(NodeTelemetry node, TimeSpan took, int writes)

@@ -51,6 +51,9 @@ public sealed partial record NodeReading
     /// <summary>The counters and gauges of multi-key transactions.</summary>
     internal TransactionCounts Transactions { get; init; }
 
+    /// <summary>Latency histograms of DynamoDB API calls, by operation, table and outcome.</summary>
+    internal ImmutableArray<Buckets> DynamoDbCalls { get; init; } = [];
+
     /// <summary>Whether the node may lack data that it owns; see <see cref="NodeData"/>.</summary>
     internal bool IsRefilling { get; init; }
 

@@ -29,6 +29,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly RequestTraces _traces;
     private readonly EventWatch _events;
     private readonly TrafficHistory _traffic;
+    private readonly DynamoDbCalls _dynamoDbCalls;
     private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
     private volatile int _requestsInFlight;
@@ -47,6 +48,7 @@ public sealed class NodeTelemetry : IDisposable
         _traces = new RequestTraces(Cluster, Node, options.TraceKeys);
         _events = new EventWatch(Node, Say, options.Time);
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
+        _dynamoDbCalls = new DynamoDbCalls(options.Time);
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
@@ -129,6 +131,10 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>Records the certificate that a listener presents from now on.</summary>
     internal void ReportCertificate(CertificateExpiry certificate) => _certificates[certificate.Listener] = certificate;
 
+    /// <summary>Records a call of the DynamoDB API.</summary>
+    internal void Record(DynamoDbCall call) =>
+        NodeMeter.RecordDynamoDbCall(this, call with { Table = _dynamoDbCalls.Record(call) });
+
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _options.Log?.Invoke(said);
 
@@ -170,6 +176,7 @@ public sealed class NodeTelemetry : IDisposable
             IsRefilling = NodeData.IsRefilling(view, _store),
             RingVersion = rings?.Settled.Number ?? 0,
             ProtocolLevelInUse = view?.FormatLevel ?? 0,
+            DynamoDbCalls = _dynamoDbCalls.Read(),
             Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],
             RingIsChanging = rings?.Next is not null,
             RingPartitions = view?.Ring.PartitionCount ?? 0,

@@ -184,6 +184,7 @@ public sealed class PackageTests(PackageFixture outside)
     [Theory]
     [InlineData("Dynamo.Http", "Dynamo.Core Dynamo.Platform Dynamo.Telemetry")]
     [InlineData("Dynamo.Riak", "Dynamo.Core Dynamo.Http Dynamo.Platform Google.Protobuf")]
+    [InlineData("Dynamo.DynamoDb", "Dynamo.Core Dynamo.Http Dynamo.Platform Dynamo.Telemetry System.IO.Hashing")]
     [InlineData("Dynamo.Telemetry", "Dynamo.Core Dynamo.Platform")]
     [InlineData("Dynamo.Client", "Akka.Cluster.Tools Akka.Remote Dynamo.Core Dynamo.DataTypes Dynamo.Platform Dynamo.Remoting")]
     [InlineData("Dynamo.Remoting", "Akka.Cluster.Tools Akka.Remote Dynamo.Core Dynamo.Platform")]

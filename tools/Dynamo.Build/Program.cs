@@ -8,7 +8,7 @@ const string Usage = """
           Tests are reported as skipped if their Akka.NET packages are unavailable, as are the console's tests if
           Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
-      ./build.sh up [--nodes 3] [--http 8098] [--data ./data] [--embedded] [...]
+      ./build.sh up [--nodes 3] [--http 8098] [--dynamodb 8000] [--data ./data] [--embedded] [...]
           Builds, starts a cluster on this machine and prints a line that begins "ready:" once it can be used.
           Node i serves HTTP on port http + i - 1. Ctrl-C or SIGTERM stops all of it.
           Every option is the dynamo tool's own: ./build.sh up --help lists them all.

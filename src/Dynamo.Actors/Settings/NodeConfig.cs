@@ -37,6 +37,12 @@ public sealed record NodeConfig
     /// <summary>Whether that port rejects every message until the client has sent StartTLS.</summary>
     public bool RiakRequiresTls { get; init; }
 
+    /// <summary>The port of the DynamoDB API on the same host; 0 selects a free port, null disables it.</summary>
+    public int? DynamoDbPort { get; init; }
+
+    /// <summary>The access keys of the DynamoDB API. A node that requires a token must have at least one.</summary>
+    public ImmutableArray<AccessKeySetting> DynamoDbAccessKeys { get; init; } = [];
+
     /// <summary>Warnings about the content of the token files.</summary>
     internal ImmutableArray<TokenFileWarning> TokenFileWarnings { get; init; } = [];
 
@@ -176,6 +182,8 @@ public sealed record NodeConfig
         var riakRequiresTls = reader.Switch("dynamo.riak.require-tls");
         if (riakPort is not null && riakRequiresTls && !reader.Switch("dynamo.http.tls.enabled"))
             errors.Add("dynamo.riak.require-tls is on, but dynamo.http.tls is not enabled; enable it or turn require-tls off.");
+        var requiresToken = token is not null || tokenFile.Length > 0 || tokens.Count > 0;
+        var (dynamoDbPort, accessKeys) = AccessKeySetting.Read(reader, requiresToken, errors);
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
         reader.Choice("dynamo.log.akka", "error", "warning", "info", "debug");
@@ -210,6 +218,8 @@ public sealed record NodeConfig
             HttpUrl = httpUrl,
             RiakPort = (int?)riakPort,
             RiakRequiresTls = riakRequiresTls,
+            DynamoDbPort = dynamoDbPort,
+            DynamoDbAccessKeys = [.. accessKeys],
             TokenFileWarnings = [.. reader.TokenFileWarnings],
             HttpToken = token,
             HttpTokenFile = tokenFile,

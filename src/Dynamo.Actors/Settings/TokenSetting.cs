@@ -11,7 +11,7 @@ namespace Dynamo.Actors;
 public sealed record TokenSetting(string Name, string May, string Token, string File)
 {
     private const string Key = "dynamo.http.tokens", FileKey = "dynamo.http.token-file";
-    private static readonly string[] Fields = ["name", "token", "token-file", "may"];
+    private static readonly TokenListSyntax Syntax = new(Key, "name", "token", "SHOP_TOKEN");
     private static readonly string[] Permissions = ["read", "write", "administer"];
 
     /// <summary>Returns the name and permission, never the token.</summary>
@@ -27,7 +27,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
     {
         var token = reader.Secret("dynamo.http.token").Trim();
         var file = reader.File(FileKey);
-        List<TokenSetting> others = [.. reader.Entries(Key).SelectMany(entry => Read(entry, reader, errors))];
+        List<TokenSetting> others = [.. reader.Entries(Key).SelectMany(entry => Read(entry, Syntax, reader, errors))];
         if (file.Length == 0) return (token.Length == 0 ? null : token, "", others);
         if (token.Length > 0) errors.Add($"dynamo.http.token and {FileKey} are both set; remove one.");
         var tokens = ReadFile(FileKey, file, reader, errors, out var isWatched);
@@ -35,31 +35,38 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         return (tokens.FirstOrDefault(), "", [.. tokens.Skip(1).Select(static one => new TokenSetting("", "administer", one, "")), .. others]);
     }
 
-    private static IEnumerable<TokenSetting> Read(HoconValue entry, SettingsReader reader, List<string> errors)
+    /// <summary>Reads one entry of a list of tokens or access keys.</summary>
+    internal static IEnumerable<TokenSetting> Read(
+        HoconValue entry, TokenListSyntax syntax, SettingsReader reader, List<string> errors)
     {
+        var (key, nameField, tokenField, variable) = syntax;
+        var fileField = $"{tokenField}-file";
         // The entry is not quoted in the error, because it may be a token.
         if (!entry.IsObject())
         {
-            errors.Add($"{Key} has an entry that is not an object such as {{ name = shop, token = ${{SHOP_TOKEN}}, may = write }}.");
+            errors.Add($"{key} has an entry that is not an object such as "
+                + $"{{ {nameField} = shop, {tokenField} = ${{{variable}}}, may = write }}.");
             return [];
         }
 
         var group = entry.GetObject().Items;
-        var (name, token, may) = (Field("name"), Field("token"), Field("may").ToLowerInvariant());
-        var prefix = $"{Key} has the entry \"{name}\"";
+        var (name, token, may) = (Field(nameField), Field(tokenField), Field("may").ToLowerInvariant());
+        var prefix = $"{key} has the entry \"{name}\"";
         var before = errors.Count;
-        foreach (var field in group.Keys.Except(Fields))
-            errors.Add($"{prefix} with {field}, which is not a setting; the valid fields are {string.Join(", ", Fields)}.");
-        if (name.Length == 0) errors.Add($"{Key} has an entry without a name.");
+        string[] fields = [nameField, tokenField, fileField, "may"];
+        foreach (var field in group.Keys.Except(fields))
+            errors.Add($"{prefix} with {field}, which is not a setting; the valid fields are {string.Join(", ", fields)}.");
+        if (name.Length == 0) errors.Add($"{key} has an entry without {(nameField == "id" ? "an" : "a")} {nameField}.");
         if (!Permissions.Contains(may)) errors.Add($"{prefix}; its field 'may' must be read, write or administer.");
-        var written = Field("token-file");
-        var unexpanded = (group.GetValueOrDefault("token-file") as Setting)?.Unexpanded ?? written;
+        var written = Field(fileField);
+        var unexpanded = (group.GetValueOrDefault(fileField) as Setting)?.Unexpanded ?? written;
         if (PathSetting.Expand(written, unexpanded, out var file) is { } error)
-            errors.Add($"{prefix}; its token-file {error.Message}");
-        else if (file.Length == 0 == (token.Length == 0)) errors.Add($"{prefix}; it must have either a token or a token-file.");
+            errors.Add($"{prefix}; its {fileField} {error.Message}");
+        else if (file.Length == 0 == (token.Length == 0))
+            errors.Add($"{prefix}; it must have either a {tokenField} or a {fileField}.");
         if (errors.Count > before) return [];
         if (file.Length == 0) return [new TokenSetting(name, may, token, "")];
-        var tokens = ReadFile($"The token-file of \"{name}\" in {Key}", file, reader, errors, out var isWatched);
+        var tokens = ReadFile($"The {fileField} of \"{name}\" in {key}", file, reader, errors, out var isWatched);
         return isWatched ? [new TokenSetting(name, may, "", file)] : tokens.Select(one => new TokenSetting(name, may, one, ""));
 
         string Field(string field) => group.TryGetValue(field, out var value) ? (value.GetString() ?? "").Trim() : "";
@@ -100,6 +107,9 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         return [];
     }
 }
+
+/// <summary>The setting and field names of a list of tokens or access keys, and a variable for its example.</summary>
+internal sealed record TokenListSyntax(string Key, string NameField, string TokenField, string ExampleVariable);
 
 /// <summary>A warning about a token file that was read with the configuration.</summary>
 /// <param name="File">The file's path.</param>

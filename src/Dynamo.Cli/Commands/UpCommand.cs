@@ -13,6 +13,9 @@ internal static class UpCommand
 
         Each node serves Riak's Protocol Buffers API on its HTTP port - 11: 8087, 8088, ...
 
+        Each node serves the DynamoDB API, on consecutive ports from 8000. With another --http, it does so only if you
+        specify --dynamodb. If such a port is in use, its node starts without that API.
+
         With the same --data, the cluster restarts with its data and current members. If --nodes is larger than the
         cluster, the additional nodes are started, but must be joined with 'dynamo cluster join'.
 
@@ -38,7 +41,12 @@ internal static class UpCommand
         var http = new Option<int>("--http", "--http-port")
         {
             Description = "The first node's HTTP port.",
-            DefaultValueFactory = _ => 8098,
+            DefaultValueFactory = _ => UpOptions.DefaultHttp,
+            HelpName = "PORT",
+        };
+        var dynamoDb = new Option<string?>("--dynamodb")
+        {
+            Description = "The first node's DynamoDB API port, or off. Default: 8000, or off with another --http.",
             HelpName = "PORT",
         };
         var data = new Option<DirectoryInfo>("--data", "--data-dir")
@@ -67,7 +75,7 @@ internal static class UpCommand
         };
         var command = new DocumentedCommand("up", Summary, Details, contactsNodes: false)
         {
-            nodes, http, data, embedded, engine, partitions, program,
+            nodes, http, dynamoDb, data, embedded, engine, partitions, program,
         };
         command.SetAction(async (parse, _) =>
         {
@@ -75,6 +83,7 @@ internal static class UpCommand
             {
                 Nodes = parse.GetValue(nodes),
                 Http = parse.GetValue(http),
+                DynamoDb = parse.GetValue(dynamoDb)?.ToLowerInvariant(),
                 Data = parse.GetValue(data)!.FullName,
                 Engine = parse.GetValue(engine)!,
                 Partitions = parse.GetValue(partitions),
@@ -106,6 +115,17 @@ internal static class UpCommand
         {
             output.Progress($"{taken} The nodes start without the Protocol Buffers API.");
             options = options with { HasRiak = false };
+        }
+
+        if (program is null || NodeLaunch.SupportsDynamoDb(program))
+        {
+            options = DynamoDbOption.SkipTakenPorts(options, output);
+        }
+        else
+        {
+            if (options.DynamoDb is not (null or DynamoDbOption.Off))
+                output.Progress($"{program} is too old to serve the DynamoDB API. The nodes start without it.");
+            options = options with { WithoutDynamoDb = [.. options.IndexesToStart] };
         }
 
         using var stop = new StopSignal();

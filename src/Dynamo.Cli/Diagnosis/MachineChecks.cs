@@ -28,6 +28,9 @@ internal static class MachineChecks
         if (config["riak_port"]?.GetValue<int>() is { } riak)
             findings.Add(CheckPort(
                 "Protocol Buffers port", config["http_host"]!.ToString(), riak, "dynamo.riak.port", isRunning));
+        if (config["dynamodb_port"]?.GetValue<int>() is { } dynamoDb)
+            findings.Add(CheckPort(
+                "DynamoDB port", config["http_host"]!.ToString(), dynamoDb, "dynamo.dynamodb.port", isRunning));
         if (config["sqlite_error"]?.ToString() is { } sqlite)
             findings.Add(config["folder"] is null
                 ? Finding.Warn("SQLite", sqlite, "The memory engine works without it.")
@@ -63,6 +66,7 @@ internal static class MachineChecks
             ("exposure", "Configure mutual TLS in dynamo.remote.tls, or listen on loopback only."),
             ("http_exposure", "Set dynamo.http.token-file and dynamo.http.tls, or listen on loopback only."),
             ("riak_exposure", ""),
+            ("dynamodb_exposure", "Set dynamo.dynamodb.access-keys and dynamo.http.tls, or listen on loopback only."),
         ];
         List<Finding> warnings = [.. ports.Where(port => config[port.Field]?.ToString() is { Length: > 0 })
             .Select(port => Finding.Warn("exposure", config[port.Field]!.ToString(), port.Advice))];

@@ -14,6 +14,12 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
     private readonly List<(string Name, Uri Url, NodeProcess Process)> _nodes = [];
     private readonly List<Task> _reports = [];
 
+    private IEnumerable<(string Name, string Url)> DynamoDbEndpoints =>
+        from index in options.IndexesToStart
+        let port = options.DynamoDbPort(index)
+        where port is not null
+        select (options.Names[index], $"http://127.0.0.1:{port}");
+
     /// <summary>Runs the cluster until a stop is requested or its last node has exited.</summary>
     /// <returns>The exit code: success if a stop was requested and every remaining node stopped cleanly.</returns>
     /// <exception cref="CommandFailure">A node cannot be started.</exception>
@@ -23,7 +29,9 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
         var ready = await WaitUntilReady(stop);
         if (ready)
         {
-            output.Ready("akka", options, [.. _nodes.Select(n => (n.Name, n.Url, n.Process.Id))]);
+            output.Ready(
+                "akka", options, [.. _nodes.Select(n => (n.Name, n.Url, n.Process.Id))],
+                [.. DynamoDbEndpoints.Select(static node => node.Url)]);
             if (options.UnjoinedNodes is { Count: > 0 } newcomers)
                 output.PrintError(
                     $"{string.Join(" and ", newcomers)} {(newcomers.Count == 1 ? "is not a member" : "are not members")} yet. To add {(newcomers.Count == 1 ? "it" : "them")}: "
@@ -61,7 +69,11 @@ internal sealed class AkkaUp(string program, UpOptions options, UpOutput output)
     private async Task<bool> WaitUntilReady(CancellationToken stop)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var readiness = new Readiness([.. _nodes.Select(static n => (n.Name, n.Url))], options.UnjoinedNodes);
+        var readiness = new Readiness([.. _nodes.Select(static n => (n.Name, n.Url))], options.UnjoinedNodes)
+        {
+            DynamoDb = DynamoDbEndpoints.ToDictionary(static node => node.Name, static node => new Uri(node.Url)),
+            IsNewCluster = options.Existing is null,
+        };
         var ready = readiness.Wait(waiting.Token);
         var (stallDetector, clock, isStalled) = (new StartupStallDetector(StallTimeout), Stopwatch.StartNew(), false);
         // If a node exits during startup, the cluster can never become ready.

@@ -21,7 +21,8 @@ internal static class EmbeddedUp
             List<(string Name, Uri Url, int Process)> nodes =
                 [.. cluster.Nodes.Select(static n => (n.Name.Name, Url: new Uri(n.Url), Environment.ProcessId)).OrderBy(static n => n.Url.Port)];
             await new Readiness([.. nodes.Select(static node => (node.Name, node.Url))], []).Wait(stop);
-            output.Ready("embedded", options, nodes);
+            var dynamoDb = nodes.Select(node => cluster[node.Name].DynamoDbUrl).Where(static url => url.Length > 0);
+            output.Ready("embedded", options, nodes, [.. dynamoDb]);
             await Task.Delay(Timeout.Infinite, stop);
         }
         catch (OperationCanceledException)
@@ -39,6 +40,8 @@ internal static class EmbeddedUp
             Nodes = options.Nodes,
             HttpPort = options.Http,
             RiakPort = options.RiakPort(0),
+            DynamoDbPort = DynamoDbOption.FirstPort(options),
+            IsDynamoDbOptional = true,
             DataFolder = options.InMemory ? null : options.Data,
             Buffer = options.Engine == "buffered" ? new BufferLimits() : null,
             Partitions = options.Partitions,

@@ -144,6 +144,7 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         .. Setting("dynamo.node.name", Name),
         .. Setting("dynamo.http.port", $"{Options.HttpPort(Index)}"),
         .. Options.RiakPort(Index) is { } riak ? Setting("dynamo.riak.port", $"{riak}") : [],
+        .. Options.DynamoDbPort(Index) is { } dynamoDb ? Setting("dynamo.dynamodb.port", $"{dynamoDb}") : [],
         .. Setting("dynamo.storage.folder", Options.Folder(Index)),
         .. Setting("dynamo.storage.engine", Options.Engine),
         .. Setting("dynamo.cluster.partitions", $"{Options.Partitions}"),
@@ -155,10 +156,15 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
     ];
 
     /// <summary>Returns whether a node program supports Protocol Buffers. Older ones reject the setting.</summary>
-    public static bool SupportsRiak(string program)
+    public static bool SupportsRiak(string program) => Includes(program, "Dynamo.Riak.dll");
+
+    /// <summary>Returns whether a node program supports the DynamoDB API. Older ones reject the setting.</summary>
+    public static bool SupportsDynamoDb(string program) => Includes(program, "Dynamo.DynamoDb.dll");
+
+    private static bool Includes(string program, string assembly)
     {
         var folder = Path.GetDirectoryName(Path.GetFullPath(program))!;
-        return File.Exists(Path.Combine(folder, "Dynamo.Riak.dll")) || !File.Exists(Path.Combine(folder, "Dynamo.Core.dll"));
+        return File.Exists(Path.Combine(folder, assembly)) || !File.Exists(Path.Combine(folder, "Dynamo.Core.dll"));
     }
 
     private Founding? Founding => Options.Existing?.Founding;

@@ -13,6 +13,13 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
     private readonly string?[] _missing = [.. nodes.Select(static _ => NoResponse)];
     private readonly bool[] _hasResponded = new bool[nodes.Count];
 
+    /// <summary>The endpoint of each node that serves the DynamoDB API, by name.</summary>
+    public IReadOnlyDictionary<string, Uri> DynamoDb { get; init; } = new Dictionary<string, Uri>();
+
+    /// <summary>Whether those endpoints must be healthy, as opposed to just responding.</summary>
+    /// <remarks>An existing cluster may have a member elsewhere that keeps the protocol level too low.</remarks>
+    public bool IsNewCluster { get; init; }
+
     /// <summary>A short description of the conditions that are not met yet.</summary>
     public string Missing => string.Join("; ", nodes.Zip(_missing).Where(static node => node.Second is not null)
         .GroupBy(static node => node.Second, static node => node.First.Name).Select(static same => $"{string.Join(", ", same)}: {same.Key}"));
@@ -40,11 +47,27 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
             var cluster = await client.Json<ClusterResponse>("/admin/cluster", cancel);
             var reached = cluster.Members.Where(static member => member.Reachable).Select(static member => member.Name);
             List<string> unreachable = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(JoiningOrLeaving(cluster))];
-            return unreachable.Count == 0 ? null : $"cannot reach {string.Join(" and ", unreachable)} yet";
+            if (unreachable.Count > 0) return $"cannot reach {string.Join(" and ", unreachable)} yet";
+            return DynamoDb.TryGetValue(nodes[index].Name, out var url) ? await CheckDynamoDb(url, cancel) : null;
         }
         catch (CommandFailure failure)
         {
             return failure.Message;
+        }
+    }
+
+    private async Task<string?> CheckDynamoDb(Uri url, CancellationToken cancel)
+    {
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(5) };
+        try
+        {
+            using var response = await http.GetAsync(url, cancel);
+            return response.IsSuccessStatusCode || !IsNewCluster ? null : "the DynamoDB API is not ready yet";
+        }
+        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException)
+        {
+            return "no response from the DynamoDB API yet";
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -11,6 +12,9 @@ internal sealed record UpOptions
 {
     /// <summary>The largest number of nodes on one machine.</summary>
     public const int MaxNodes = 64;
+
+    /// <summary>The first node's HTTP port unless another is specified, as in Riak.</summary>
+    public const int DefaultHttp = 8098;
 
     /// <summary>The amount added to a node's HTTP port to get its Akka.Remote port.</summary>
     public const int RemoteOffset = 10_000;
@@ -57,6 +61,7 @@ internal sealed record UpOptions
         if (Nodes is < 1 or > MaxNodes) errors.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
         else if (Http < 1 || HttpPort(Names.Count - 1) > 65535)
             errors.Add($"--http is {Http}; the ports from it to http + nodes - 1 must be 1 to 65535.");
+        else if (DynamoDbOption.Validate(this) is { } error) errors.Add(error);
         if (Partitions is < 8 or > 65536 || !int.IsPow2(Partitions))
             errors.Add($"--partitions is {Partitions}; it must be a power of two, 8 to 65536.");
         return errors.Count == 0 ? null : DynamoError.Invalid(string.Join(' ', errors));
@@ -74,6 +79,16 @@ internal sealed record UpOptions
 
     /// <summary>The Protocol Buffers port of the node at an index; null if disabled or it is an HTTP port.</summary>
     public int? RiakPort(int index) => HasRiak && Http > RiakOffset && index < RiakOffset ? Http - RiakOffset + index : null;
+
+    /// <summary>The value of <c>--dynamodb</c>, a port or "off"; null if it was not specified.</summary>
+    public string? DynamoDb { get; init; }
+
+    /// <summary>The indexes of the nodes that cannot serve the DynamoDB API.</summary>
+    public ImmutableHashSet<int> WithoutDynamoDb { get; init; } = [];
+
+    /// <summary>The DynamoDB port of the node at an index; null if it does not serve that API.</summary>
+    public int? DynamoDbPort(int index) =>
+        WithoutDynamoDb.Contains(index) ? null : DynamoDbOption.FirstPort(this) + index;
 
     /// <summary>The address of the node at an index.</summary>
     public Uri Url(int index) => new($"http://127.0.0.1:{HttpPort(index)}");
@@ -105,6 +120,7 @@ internal static class UpDataDirectory
             if (name == "http" && !explicitOptions.Contains("--http") && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
                 options = options with { Http = port };
             if (name == "engine" && !explicitOptions.Contains("--engine") && value == "buffered") options = options with { Engine = value };
+            if (name == "dynamodb" && options.DynamoDb is null) options = options with { DynamoDb = value };
         }
 
         if (existing is null) return options;
@@ -122,15 +138,17 @@ internal static class UpDataDirectory
         return options with { Existing = existing, Partitions = partitions, Nodes = explicitOptions.Contains("--nodes") ? options.Nodes : running };
     }
 
-    /// <summary>Creates the data directory and saves the HTTP port and engine in it.</summary>
+    /// <summary>Creates the data directory and saves the ports and engine in it.</summary>
     /// <exception cref="CommandFailure">The directory cannot be written.</exception>
     public static void Save(UpOptions options)
     {
         try
         {
             PrivateFiles.CreateDirectory(options.Data);
+            var dynamoDb = options.DynamoDb is null ? "" : $"dynamodb={options.DynamoDb}\n";
             if (!options.InMemory)
-                PrivateFiles.WriteAllText(Path.Combine(options.Data, FileName), $"http={options.Http}\nengine={options.Engine}\n");
+                PrivateFiles.WriteAllText(
+                    Path.Combine(options.Data, FileName), $"http={options.Http}\nengine={options.Engine}\n{dynamoDb}");
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
@@ -179,18 +197,30 @@ internal sealed class UpOutput(Terminal terminal, bool json)
     /// <param name="runtime">"akka" or "embedded".</param>
     /// <param name="options">The options that the cluster was started with.</param>
     /// <param name="running">The name, address and process id of each node.</param>
-    public void Ready(string runtime, UpOptions options, IReadOnlyList<(string Name, Uri Url, int Process)> running)
+    /// <param name="dynamoDb">The endpoints of the DynamoDB API.</param>
+    public void Ready(
+        string runtime, UpOptions options, IReadOnlyList<(string Name, Uri Url, int Process)> running,
+        IReadOnlyList<string> dynamoDb)
     {
         var nodes = running.Select(static node => new { node.Name, Url = $"{node.Url}".TrimEnd('/'), Pid = node.Process }).ToList();
         lock (_lock)
         {
             if (json)
             {
-                terminal.Json(new { Ready = true, Runtime = runtime, options.Engine, options.Data, Nodes = nodes });
+                terminal.Json(new
+                {
+                    Ready = true,
+                    Runtime = runtime,
+                    options.Engine,
+                    options.Data,
+                    Nodes = nodes,
+                    DynamodbEndpoints = dynamoDb,
+                });
                 return;
             }
 
             foreach (var node in nodes) terminal.Text.WriteLine($"{node.Name,-8} {node.Url}");
+            if (dynamoDb.Count > 0) terminal.Text.WriteLine($"DynamoDB endpoints: {string.Join(' ', dynamoDb)}");
             var count = nodes.Count == 1 ? "1 node" : $"{nodes.Count} nodes";
             var where = options.InMemory ? "memory" : options.Data;
             terminal.Text.WriteLine($"ready: {count} ({runtime}), data in {where}; Ctrl-C stops.");
@@ -213,7 +243,8 @@ internal static class Ports
         };
     }
 
-    private static bool IsFree(int port)
+    /// <summary>Returns whether a port of 127.0.0.1 can be bound.</summary>
+    public static bool IsFree(int port)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try

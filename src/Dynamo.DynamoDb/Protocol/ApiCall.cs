@@ -22,17 +22,15 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
 
     public Catalog Catalog => service.Catalog;
 
+    public ItemStore Items => service.Items;
+
+    public Sweeper Sweeper => service.Sweeper;
+
     /// <summary>The request's top-level object.</summary>
     public RequestReader Request => request;
 
     /// <summary>The response, positioned inside its top-level object. It is not thread-safe.</summary>
     public Utf8JsonWriter Response => response;
-
-    /// <summary>The region that the request was signed for, for use in ARNs.</summary>
-    public string Region { get; init; } = "us-east-1";
-
-    /// <summary>The table for metrics and traces. Set it only to the name of a table that exists.</summary>
-    public string? Table { get; set; }
 
     /// <summary>Whether the call's deadline has passed. Every retry loop must stop then.</summary>
     public bool IsExpired => Time.GetElapsedTime(_startedAt) >= service.RequestTimeout;

@@ -29,6 +29,8 @@ internal sealed class ApiException(string code, string message, int status = 400
     public static ApiException ResourceNotFound(string message = "Requested resource not found") =>
         new("ResourceNotFoundException", message);
 
+    public static ApiException AccessDenied(string message) => new("AccessDeniedException", message);
+
     public static ApiException ResourceInUse(string message) => new("ResourceInUseException", message);
 
     public static ApiException LimitExceeded(string message) => new("LimitExceededException", message);

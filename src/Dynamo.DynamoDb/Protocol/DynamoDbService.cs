@@ -1,3 +1,4 @@
+using Dynamo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Dynamo.DynamoDb;
@@ -5,22 +6,22 @@ namespace Dynamo.DynamoDb;
 /// <summary>The state that a node's DynamoDB calls and background work share. It is thread-safe.</summary>
 internal sealed class DynamoDbService
 {
+    private readonly ILogger _log;
+
     public DynamoDbService(INodePort node, TimeProvider time, ILogger log, TimeSpan requestTimeout)
     {
         Node = node;
         Time = time;
-        Log = log;
+        _log = log;
         RequestTimeout = requestTimeout;
         Catalog = new Catalog(node, time);
         Items = new ItemStore(node, time);
+        Sweeper = new Sweeper(node, Catalog, time, Warn);
     }
 
     public INodePort Node { get; }
 
     public TimeProvider Time { get; }
-
-    /// <summary>The node's log. Write events with <see cref="HttpLog.Write"/>.</summary>
-    public ILogger Log { get; }
 
     /// <summary>The time that one call may take.</summary>
     public TimeSpan RequestTimeout { get; }
@@ -28,4 +29,9 @@ internal sealed class DynamoDbService
     public Catalog Catalog { get; }
 
     public ItemStore Items { get; }
+
+    public Sweeper Sweeper { get; }
+
+    private void Warn(string message) => HttpLog.Write(
+        _log, new NodeEvent(EventLevel.Warning, EventNames.SweepFailed, "dynamo.http", message, ("node", Node.Self)));
 }

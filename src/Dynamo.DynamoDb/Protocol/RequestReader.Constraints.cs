@@ -15,6 +15,9 @@ internal sealed partial class RequestReader
     private static readonly SearchValues<char> NameCharacters =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
 
+    /// <summary>The table that the request has named, for metrics: null for none, and "" for several.</summary>
+    public string? OnlyTable { get; private set; }
+
     /// <summary>Returns the required table name. The member may also be the table's ARN.</summary>
     /// <remarks>Read it first: like DynamoDB, this throws at once if the name is invalid.</remarks>
     public string TableName(string name = "TableName")
@@ -33,7 +36,9 @@ internal sealed partial class RequestReader
             return nameOrArn;
         }
 
-        return CheckName(path, TableOfArn(nameOrArn) ?? nameOrArn);
+        var table = CheckName(path, TableOfArn(nameOrArn) ?? nameOrArn);
+        _root.OnlyTable = _root.OnlyTable is null || _root.OnlyTable == table ? table : "";
+        return table;
     }
 
     /// <summary>Returns the name of an index or table: 3 to 255 letters, digits, '_', '.' or '-'.</summary>

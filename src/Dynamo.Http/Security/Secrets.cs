@@ -16,11 +16,12 @@ internal sealed class Secrets : IDisposable
     private readonly INodePort _node;
     private readonly ILogger _log;
     private readonly string _server;
-    private readonly ImmutableArray<Grant> _inlineGrants;
+    private readonly ImmutableArray<AccessToken> _inlineTokens;
     private readonly List<(AccessToken Token, ReloadableFile<TokenFile> File)> _files = [];
     private readonly ReloadableFile<ServerCertificate>? _certificate;
     private readonly ITimer? _timer;
     private Grant[] _grants = [];
+    private AccessToken[] _tokens = [];
 
     /// <summary>Loads the tokens and the certificate.</summary>
     /// <remarks><paramref name="server"/> is the server's name in log messages.</remarks>
@@ -29,9 +30,9 @@ internal sealed class Secrets : IDisposable
     {
         (_node, _log, _server) = (node, options.Log, server);
         RequiresToken = options.RequiresToken;
-        _inlineGrants = [
-            .. options.BearerToken is { } admin ? [Grant.Of("", Right.Administer, admin)] : Array.Empty<Grant>(),
-            .. options.Tokens.Where(static t => t.File.Length == 0).Select(static t => Grant.Of(t.Name, t.May, t.Token))];
+        _inlineTokens = [.. options.Tokens.Where(static t => t.File.Length == 0)];
+        if (options.BearerToken is { } admin)
+            _inlineTokens = _inlineTokens.Insert(0, new AccessToken("", Right.Administer) { Token = admin });
         foreach (var token in options.Tokens.Where(static t => t.File.Length > 0))
         {
             var file = Open<TokenFile>(token.File, TokenFile.Parse, $"Cannot listen on port {options.Port}: the token file");
@@ -54,6 +55,9 @@ internal sealed class Secrets : IDisposable
 
     /// <summary>Whether clients must present a token.</summary>
     public bool RequiresToken { get; }
+
+    /// <summary>The current tokens, with one entry for each token of a file. A reload replaces the list.</summary>
+    public IReadOnlyList<AccessToken> Tokens => Volatile.Read(ref _tokens);
 
     /// <summary>New TLS options for one connection, or null if TLS is not configured.</summary>
     public SslServerAuthenticationOptions? Tls => _certificate is not { Current: var current } ? null : new()
@@ -84,9 +88,16 @@ internal sealed class Secrets : IDisposable
         where T : class =>
         ReloadableFile<T>.Open(file, read, out var error) ?? throw new HttpStartException($"{errorPrefix} {file} {error}.");
 
-    private void RebuildGrants() => Volatile.Write(ref _grants, [
-        .. _inlineGrants,
-        .. _files.SelectMany(static f => f.File.Current.Tokens.Select(token => Grant.Of(f.Token.Name, f.Token.May, token)))]);
+    private void RebuildGrants()
+    {
+        AccessToken[] tokens =
+        [
+            .. _inlineTokens,
+            .. _files.SelectMany(static f => f.File.Current.Tokens.Select(token => f.Token with { Token = token })),
+        ];
+        Volatile.Write(ref _tokens, tokens);
+        Volatile.Write(ref _grants, [.. tokens.Select(static t => Grant.Of(t.Name, t.May, t.Token))]);
+    }
 
     // Polls do not queue up behind one that a slow disk blocks.
     private void CheckFiles()

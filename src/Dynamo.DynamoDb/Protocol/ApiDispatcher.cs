@@ -1,0 +1,149 @@
+using System.IO.Hashing;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The request pipeline: limits, authentication, the operation, and the response or error.</summary>
+internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options, Secrets secrets)
+    : IHttpApplication<HttpContext>
+{
+    public const int MaxBodyBytes = 16 << 20;
+
+    private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
+    private readonly Authenticator _authenticator = new(secrets, options);
+    private readonly string _requestIdPrefix = RandomNumberGenerator.GetHexString(16);
+    private volatile bool _isStopping;
+    private long _requests;
+    private int _inFlight;
+
+    public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
+
+    public Task ProcessRequestAsync(HttpContext context)
+    {
+        if (_isStopping) context.Response.Headers.Connection = "close";
+        if (context.Request.Method == "POST") return Serve(context);
+        if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
+        // This includes a browser's CORS preflight, so no web page may send X-Amz-Target to another origin.
+        context.Response.Headers.Allow = "GET, HEAD, POST";
+        return HttpResponses.Text(context, 405, "The DynamoDB API takes POST requests.");
+    }
+
+    public void DisposeContext(HttpContext context, Exception? exception)
+    {
+    }
+
+    /// <summary>Rejects new requests and waits for in-flight ones to finish, or until cancelled.</summary>
+    public async Task Drain(CancellationToken limit)
+    {
+        _isStopping = true;
+        while (Volatile.Read(ref _inFlight) > 0 && !limit.IsCancellationRequested)
+            await Task.Delay(DrainPollInterval, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    private async Task CheckHealth(HttpContext http)
+    {
+        http.Response.Headers.CacheControl = HttpResponses.NoCache;
+        if (http.Request.Path.Value is not ("/" or "/health/ready"))
+        {
+            await HttpResponses.Text(http, 404, "This port serves the DynamoDB API. Its health check is GET /.")
+                .ConfigureAwait(false);
+            return;
+        }
+
+        var reason = (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message ?? WhyUnavailable();
+        await HttpResponses.Text(http, reason is null ? 200 : 503, reason ?? $"healthy: {service.Node.Self}")
+            .ConfigureAwait(false);
+    }
+
+    private async Task Serve(HttpContext http)
+    {
+        var target = http.Request.Headers["X-Amz-Target"].ToString();
+        var operation = ApiOperation.Find(target);
+        var telemetry = new CallTelemetry(service, http, operation);
+        var requestId = $"{_requestIdPrefix}{Interlocked.Increment(ref _requests):X16}";
+        using var response = new ResponseBody();
+        JsonDocument? json = null;
+        RequestReader? request = null;
+        ApiException? error = null;
+        ReadOnlyMemory<byte> bytes;
+        var inFlight = Interlocked.Increment(ref _inFlight);
+        try
+        {
+            var signature = _authenticator.CheckHeaders(http.Request);
+            Admit(inFlight);
+            var body = await ReadBody(http.Request).ConfigureAwait(false);
+            var permission = signature is null ? Right.Administer : _authenticator.Verify(signature, http.Request, body);
+            http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
+            if (operation is null) throw ApiOperation.Unknown(target);
+            if (signature is not null) Authenticator.Authorize(signature.KeyId, permission, operation);
+            if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
+            json = RequestJson.Parse(body);
+            request = new RequestReader(json.RootElement);
+            await operation.Run(new ApiCall(service, request, response.Json)).ConfigureAwait(false);
+            bytes = response.Complete();
+        }
+#pragma warning disable CA1031 // Every failure must reach the client as an error of the protocol.
+        catch (Exception ex)
+#pragma warning restore CA1031
+        {
+            error = ex as ApiException ?? Unexpected(ex, operation, requestId);
+            response.WriteError(error);
+            bytes = response.Complete();
+        }
+        finally
+        {
+            json?.Dispose();
+            Interlocked.Decrement(ref _inFlight);
+        }
+
+        http.Response.StatusCode = error?.Status ?? 200;
+        http.Response.ContentType = "application/x-amz-json-1.0";
+        http.Response.ContentLength = bytes.Length;
+        http.Response.Headers["x-amzn-RequestId"] = requestId;
+        http.Response.Headers["x-amz-crc32"] = $"{Crc32.HashToUInt32(bytes.Span)}";
+        telemetry.End(requestId, request?.OnlyTable ?? "", error);
+        await http.Response.BodyWriter.WriteAsync(bytes).ConfigureAwait(false);
+    }
+
+    // Load is shed before the body is read.
+    private void Admit(int inFlight)
+    {
+        if (inFlight > options.MaxConcurrentRequests)
+            throw ApiException.Throttling($"The node is serving {options.MaxConcurrentRequests} requests, its limit.");
+        if (service.Node.Refusal() is { } overloaded) throw ApiException.From(overloaded);
+    }
+
+    private string? WhyUnavailable()
+    {
+        if (_isStopping) return $"{service.Node.Self} is stopping; other nodes take requests.";
+        if (service.Node.View()?.Rings is not { } rings) return $"{service.Node.Self} is not running.";
+        return rings.FormatLevel >= TransactionLimits.Level ? null
+            : $"The DynamoDB API needs protocol level {TransactionLimits.Level}, and cannot be used until every member "
+                + $"runs version 0.5.0 or later{rings.PendingUpgradeSuffix}";
+    }
+
+    private static async Task<byte[]> ReadBody(HttpRequest request)
+    {
+        try
+        {
+            return await BodyReader.Read(request, MaxBodyBytes, CancellationToken.None).ConfigureAwait(false)
+                ?? throw new ApiException("ValidationException", $"Request size exceeded {MaxBodyBytes} bytes", 413);
+        }
+        catch (Exception ex) when (ex is IOException or ConnectionAbortedException or OperationCanceledException)
+        {
+            throw ApiException.Serialization(BodyReader.TruncatedBodyMessage);
+        }
+    }
+
+    private ApiException Unexpected(Exception ex, ApiOperation? operation, string requestId)
+    {
+        options.Log.LogError(ex, "DynamoDB request {RequestId} ({Operation}) failed.", requestId, operation?.Name);
+        return ApiException.Internal($"Internal error; see request {requestId} in the log of {service.Node.Self}.");
+    }
+}

@@ -1,0 +1,78 @@
+using System.Buffers;
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The JSON object of a response. It is buffered, because its checksum is sent in a header.</summary>
+internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
+{
+    private const int InitialBytes = 4096;
+    private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialBytes);
+    private int _length;
+
+    public ResponseBody()
+    {
+        Json = HttpResponses.JsonWriter(this);
+        Json.WriteStartObject();
+    }
+
+    /// <summary>The writer, positioned inside the object.</summary>
+    public Utf8JsonWriter Json { get; }
+
+    /// <summary>Replaces whatever has been written with an error.</summary>
+    public void WriteError(ApiException error)
+    {
+        Json.Reset();
+        _length = 0;
+        Json.WriteStartObject();
+        Json.WriteString("__type", $"{NamespaceOf(error.Code)}#{error.Code}");
+        // The API's model capitalizes the member in a few errors, and some SDKs read only that spelling.
+        var isCapitalized = error.Code is "SerializationException" or "TransactionCanceledException"
+            or "TransactionInProgressException" or "IdempotentParameterMismatchException";
+        Json.WriteString(isCapitalized ? "Message" : "message", error.Message);
+        error.WriteDetails?.Invoke(Json);
+    }
+
+    /// <summary>Ends the object and returns its bytes, which are valid until this instance is disposed.</summary>
+    public ReadOnlyMemory<byte> Complete()
+    {
+        Json.WriteEndObject();
+        Json.Flush();
+        return _buffer.AsMemory(0, _length);
+    }
+
+    public void Advance(int count) => _length += count;
+
+    public Memory<byte> GetMemory(int sizeHint = 0)
+    {
+        var needed = _length + Math.Max(sizeHint, 1);
+        if (needed > _buffer.Length)
+        {
+            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(needed, 2 * _buffer.Length));
+            _buffer.AsSpan(0, _length).CopyTo(larger);
+            ArrayPool<byte>.Shared.Return(_buffer);
+            _buffer = larger;
+        }
+
+        return _buffer.AsMemory(_length);
+    }
+
+    public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+
+    public void Dispose()
+    {
+        Json.Dispose();
+        ArrayPool<byte>.Shared.Return(_buffer);
+        _buffer = [];
+    }
+
+    private static string NamespaceOf(string code) => code switch
+    {
+        "ValidationException" => "com.amazon.coral.validate",
+        "ThrottlingException" => "com.amazon.coral.availability",
+        "SerializationException" or "UnknownOperationException" or "AccessDeniedException" or "ServiceUnavailable"
+            or "MissingAuthenticationTokenException" or "IncompleteSignatureException" or "InvalidSignatureException"
+            or "UnrecognizedClientException" => "com.amazon.coral.service",
+        _ => "com.amazonaws.dynamodb.v20120810",
+    };
+}

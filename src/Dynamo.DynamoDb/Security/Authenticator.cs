@@ -1,0 +1,90 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Decides which permission a request has. It is thread-safe.</summary>
+/// <param name="secrets">The access keys, as tokens named by their IDs.</param>
+/// <param name="options">The server's settings.</param>
+internal sealed class Authenticator(Secrets secrets, HttpOptions options)
+{
+    private volatile KeyTable? _keys;
+
+    /// <summary>Checks a request's headers, so that most rejections come before the body is read.</summary>
+    /// <returns>The signature to <see cref="Verify"/>, or null if the server has no access keys.</returns>
+    /// <exception cref="ApiException">The request is rejected.</exception>
+    public RequestSignature? CheckHeaders(HttpRequest request)
+    {
+        if (!secrets.RequiresToken)
+        {
+            RejectWebPage(request);
+            return null;
+        }
+
+        var signature = RequestSignature.Read(request.Headers, options.Time.GetUtcNow());
+        return Keys.Contains(signature.KeyId) ? signature : throw new ApiException(
+            "UnrecognizedClientException", "The security token included in the request is invalid.");
+    }
+
+    /// <summary>Returns the highest permission among the secrets that produce a signature.</summary>
+    /// <exception cref="ApiException">No secret produces it.</exception>
+    public Right Verify(RequestSignature signature, HttpRequest request, ReadOnlySpan<byte> body)
+    {
+        var stringToSign = signature.StringToSign(request, body);
+        var permission = Right.None;
+        foreach (var key in Keys[signature.KeyId])
+            if (key.HasSigned(signature, stringToSign) && key.Permission > permission) permission = key.Permission;
+        return permission > Right.None ? permission : throw RequestSignature.Mismatch();
+    }
+
+    /// <summary>Throws unless a permission suffices for an operation.</summary>
+    public static void Authorize(string keyId, Right permission, ApiOperation operation)
+    {
+        if (permission >= operation.Permission) return;
+        throw ApiException.AccessDenied(
+            $"The access key {keyId} is not authorized to perform: dynamodb:{operation.Name}. It has "
+            + $"{NameOf(permission)} permission; this operation requires {NameOf(operation.Permission)} permission.");
+
+        static string NameOf(Right right) => right.ToString().ToLowerInvariant();
+    }
+
+    private ILookup<string, Signer> Keys
+    {
+        get
+        {
+            // The list is replaced whenever a file is reloaded, so a revoked secret leaves no signing key behind.
+            var tokens = secrets.Tokens;
+            if (_keys is { } keys && ReferenceEquals(keys.Source, tokens)) return keys.ById;
+            var byId = tokens.ToLookup(static key => key.Name, static key => new Signer(key), StringComparer.Ordinal);
+            _keys = new KeyTable(tokens, byId);
+            return byId;
+        }
+    }
+
+    // Browsers send Origin with every POST, also after DNS rebinding has made a page same-origin. This port serves no
+    // page, so no origin is legitimate. SameOrigin covers old browsers, which omit the header within an origin.
+    private void RejectWebPage(HttpRequest request)
+    {
+        if (request.Headers.Origin.Count > 0 || SameOrigin.Check(request, options) is not null)
+            throw ApiException.AccessDenied("Without access keys, this node does not accept requests from web pages.");
+    }
+
+    private sealed record KeyTable(IReadOnlyList<AccessToken> Source, ILookup<string, Signer> ById);
+
+    /// <summary>One secret, with the signing key of its last valid signature, which lasts for a day.</summary>
+    private sealed class Signer(AccessToken secret)
+    {
+        private volatile Tuple<string, byte[]>? _last;
+
+        public Right Permission => secret.May;
+
+        public bool HasSigned(RequestSignature signature, byte[] stringToSign)
+        {
+            if (_last is var (scope, known) && scope == signature.Scope)
+                return signature.IsSignedWith(known, stringToSign);
+            var key = signature.SigningKey(secret.Token);
+            if (!signature.IsSignedWith(key, stringToSign)) return false;
+            _last = Tuple.Create(signature.Scope, key);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A request's AWS Signature Version 4, from its <c>Authorization</c> header.</summary>
+/// <param name="KeyId">The access key ID.</param>
+/// <param name="Scope">The credential scope, <c>DATE/REGION/dynamodb/aws4_request</c>. Any region is accepted.</param>
+/// <param name="SignedHeaders">The names of the signed headers, separated by semicolons.</param>
+/// <param name="Timestamp">The value of <c>X-Amz-Date</c>.</param>
+/// <param name="Value">The signature.</param>
+internal sealed record RequestSignature(
+    string KeyId, string Scope, string SignedHeaders, string Timestamp, byte[] Value)
+{
+    private const string Algorithm = "AWS4-HMAC-SHA256", TimestampFormat = "yyyyMMdd'T'HHmmss'Z'";
+    private const int MaxHeaderLength = 2048;
+    private static readonly TimeSpan MaxSkew = TimeSpan.FromMinutes(15);
+
+    // Without the target, a captured GetItem could be replayed as a DeleteItem.
+    private static readonly string[] RequiredHeaders = ["host", "x-amz-target"];
+
+    /// <summary>Parses a request's signature, and checks everything that needs neither a secret nor the body.</summary>
+    /// <exception cref="ApiException">The signature is absent, malformed or expired.</exception>
+    public static RequestSignature Read(IHeaderDictionary headers, DateTimeOffset now)
+    {
+        var header = headers.Authorization.ToString();
+        if (header.Length == 0)
+            throw new ApiException("MissingAuthenticationTokenException", "Request is missing Authentication Token");
+        if (header.Length > MaxHeaderLength || !header.StartsWith(Algorithm + " ", StringComparison.Ordinal))
+            throw Incomplete($"The Authorization header must contain an {Algorithm} signature. "
+                + "The DynamoDB API takes access keys, not tokens.");
+        var credential = Parameter(header, "Credential");
+        if (credential.Split('/') is not [var keyId, var date, _, var service, "aws4_request"])
+            throw Incomplete("Credential must have exactly 5 slash-delimited elements, "
+                + "e.g. keyid/date/region/service/aws4_request.");
+        if (service != "dynamodb") throw Invalid("Credential should be scoped to correct service: 'dynamodb'.");
+        var signedHeaders = Parameter(header, "SignedHeaders");
+        CheckSignedHeaders(signedHeaders, headers);
+        var timestamp = headers["X-Amz-Date"].ToString();
+        CheckTimestamp(timestamp, now);
+        if (date != timestamp[..8])
+            throw Invalid("Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP.");
+        var hex = Parameter(header, "Signature");
+        if (hex.Length != 2 * HMACSHA256.HashSizeInBytes || !hex.All(char.IsAsciiHexDigit)) throw Mismatch();
+        return new(keyId, credential[(keyId.Length + 1)..], signedHeaders, timestamp, Convert.FromHexString(hex));
+    }
+
+    /// <summary>Returns the error for a signature that no secret of its key produces.</summary>
+    public static ApiException Mismatch() => Invalid(
+        "The request signature we calculated does not match the signature you provided. Check your secret access key "
+        + "and signing method, and that no proxy changes the Host header.");
+
+    /// <summary>Derives the key with which a secret signs in this signature's scope.</summary>
+    public byte[] SigningKey(string secret)
+    {
+        var key = Encoding.UTF8.GetBytes("AWS4" + secret);
+        foreach (var part in Scope.Split('/')) key = HMACSHA256.HashData(key, Encoding.Latin1.GetBytes(part));
+        return key;
+    }
+
+    /// <summary>Returns the string to sign.</summary>
+    /// <remarks>The body is always hashed here, whatever <c>X-Amz-Content-SHA256</c> claims.</remarks>
+    public byte[] StringToSign(HttpRequest request, ReadOnlySpan<byte> body)
+    {
+        var target = request.HttpContext.Features.Get<IHttpRequestFeature>()!.RawTarget;
+        var canonical = new StringBuilder(512).Append(request.Method).Append('\n')
+            .Append(target == "/" ? "/\n" : CanonicalTarget(target)).Append('\n');
+        foreach (var name in SignedHeaders.Split(';'))
+            canonical.Append(name).Append(':').AppendJoin(',', request.Headers[name].Select(Trim)).Append('\n');
+        canonical.Append('\n').Append(SignedHeaders).Append('\n').Append(Hash(body));
+        // The server decodes headers as Latin-1, so this restores the bytes that the client signed.
+        var hash = Hash(Encoding.Latin1.GetBytes(canonical.ToString()));
+        return Encoding.Latin1.GetBytes($"{Algorithm}\n{Timestamp}\n{Scope}\n{hash}");
+    }
+
+    /// <summary>Returns whether a signing key produces this signature, comparing in constant time.</summary>
+    public bool IsSignedWith(byte[] signingKey, byte[] stringToSign) =>
+        CryptographicOperations.FixedTimeEquals(HMACSHA256.HashData(signingKey, stringToSign), Value);
+
+    private static string Parameter(string header, string name)
+    {
+        var parameters = header.AsSpan(Algorithm.Length);
+        foreach (var range in parameters.SplitAny(',', ' '))
+        {
+            var parameter = parameters[range];
+            if (parameter.StartsWith(name, StringComparison.Ordinal) && parameter[name.Length..] is ['=', .. var value])
+                return value.ToString();
+        }
+
+        throw Incomplete($"Authorization header requires '{name}' parameter.");
+    }
+
+    private static void CheckSignedHeaders(string signedHeaders, IHeaderDictionary headers)
+    {
+        var names = signedHeaders.Split(';');
+        // A repeated name would multiply the size of the canonical request.
+        if (names.Distinct(StringComparer.OrdinalIgnoreCase).Count() != names.Length)
+            throw Incomplete("SignedHeaders must not name a header twice.");
+        foreach (var name in RequiredHeaders)
+            if (headers.ContainsKey(name) && !names.Contains(name))
+                throw Incomplete($"'{name}' must be a 'SignedHeader' in the AWS Authorization.");
+    }
+
+    // SDKs recognise these messages, and correct their clock from the response's Date header.
+    private static void CheckTimestamp(string timestamp, DateTimeOffset now)
+    {
+        if (!DateTimeOffset.TryParseExact(
+                timestamp, TimestampFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at))
+            throw Incomplete("Authorization header requires an 'X-Amz-Date' header in ISO-8601 'basic format'.");
+        if (at < now - MaxSkew)
+            throw Invalid($"Signature expired: {timestamp} is now earlier than {Format(now - MaxSkew)} "
+                + $"({Format(now)} - 15 min.)");
+        if (at > now + MaxSkew)
+            throw Invalid($"Signature not yet current: {timestamp} is still later than {Format(now + MaxSkew)} "
+                + $"({Format(now)} + 15 min.)");
+    }
+
+    // Returns the lines of the path and the query. The path is encoded a second time, as for every service but S3.
+    private static string CanonicalTarget(string target)
+    {
+        var parts = target.Split('?', 2);
+        var path = string.Join('/', parts[0].Split('/').Select(static segment => Uri.EscapeDataString(segment)));
+        var query = (parts.ElementAtOrDefault(1) ?? "").Split('&', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static pair => pair.Split('=', 2))
+            .Select(static pair => (Name: Encode(pair[0]), Value: Encode(pair.ElementAtOrDefault(1) ?? "")))
+            .OrderBy(static pair => pair.Name, StringComparer.Ordinal)
+            .ThenBy(static pair => pair.Value, StringComparer.Ordinal)
+            .Select(static pair => $"{pair.Name}={pair.Value}");
+        return $"{path}\n{string.Join('&', query)}";
+
+        static string Encode(string text) => Uri.EscapeDataString(Uri.UnescapeDataString(text));
+    }
+
+    private static string Trim(string? value) =>
+        string.Join(' ', (value ?? "").Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
+
+    private static string Hash(ReadOnlySpan<byte> bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
+
+    private static string Format(DateTimeOffset at) =>
+        at.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
+
+    private static ApiException Incomplete(string message) => new("IncompleteSignatureException", message);
+
+    private static ApiException Invalid(string message) => new("InvalidSignatureException", message);
+}
