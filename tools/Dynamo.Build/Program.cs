@@ -19,9 +19,10 @@ const string Usage = """
           Builds, benchmarks Dynamo and its baselines on this machine, and prints medians and ratios.
           ./build.sh bench --help lists what can be measured.
 
-      ./build.sh tarball [--to ./artifacts]
+      ./build.sh tarball [--to ./artifacts] [--runtime linux-x64]
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
           runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
+          With --runtime, it writes dynamo-VERSION-RUNTIME.tar.gz, which is precompiled and needs no .NET.
 
     On Windows, run .\build.cmd with the same arguments.
     """;

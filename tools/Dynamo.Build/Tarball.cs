@@ -6,13 +6,13 @@ using System.Text.RegularExpressions;
 
 namespace Dynamo.Build;
 
-/// <summary>Builds the release archive, which has everything a node needs except .NET itself.</summary>
+/// <summary>Builds the release archive. It needs .NET, unless it is built for one runtime identifier.</summary>
 /// <remarks>
 /// <code>
 ///   dynamo-0.5.0/
 ///     INSTALL.md      the page docs/operations/install.md
-///     bin/            dynamo and dynamo-node, which look for this machine's .NET
-///     lib/            both programs
+///     bin/            dynamo and dynamo-node, the scripts that start the programs
+///     lib/            both programs, and the runtime if they are self-contained
 ///     config/         examples, the systemd unit, rules for alerts, and reference.conf with every setting
 ///     docs/
 /// </code>
@@ -29,20 +29,21 @@ internal static partial class Tarball
     /// <summary>Writes the archive and returns its path.</summary>
     /// <param name="programs">The directory that the node and the CLI were published to.</param>
     /// <param name="to">An existing output directory.</param>
-    public static string Write(string programs, string to)
+    /// <param name="runtime">The runtime identifier of self-contained programs, or null for portable ones.</param>
+    public static string Write(string programs, string to, string? runtime = null)
     {
         SortedDictionary<string, (byte[] Bytes, UnixFileMode Mode)> files = new(StringComparer.Ordinal)
         {
             ["INSTALL.md"] = (Encoding.UTF8.GetBytes(InstallPage()), Readable),
             ["LICENSE"] = (File.ReadAllBytes(Repository.At("LICENSE")), Readable),
-            ["bin/dynamo"] = (Encoding.UTF8.GetBytes(Launcher("dynamo.dll")), Executable),
-            ["bin/dynamo-node"] = (Encoding.UTF8.GetBytes(Launcher("Dynamo.Node.dll")), Executable),
             ["config/reference.conf"] = (File.ReadAllBytes(Repository.At("src/Dynamo.Actors/reference.conf")), Readable),
         };
+        AddLauncher("dynamo", "dynamo");
+        AddLauncher("dynamo-node", "Dynamo.Node");
         AddFolder("lib", programs);
         AddFolder("config", Repository.At("config"));
         AddFolder("docs", Repository.At("docs"));
-        var path = Path.Combine(to, Name + ".tar.gz");
+        var path = Path.Combine(to, runtime is null ? $"{Name}.tar.gz" : $"{Name}-{runtime}.tar.gz");
         using var packed = new GZipStream(File.Create(path), CompressionLevel.Optimal);
         using var tar = new TarWriter(packed, TarEntryFormat.Pax);
         // Without their own entries, directories would get their mode from the extracting user's umask.
@@ -52,12 +53,22 @@ internal static partial class Tarball
             tar.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, $"{Name}/{name}") { Mode = mode, DataStream = new MemoryStream(bytes) });
         return path;
 
+        void AddLauncher(string name, string program)
+        {
+            var isWindows = runtime?.StartsWith("win-", StringComparison.Ordinal) == true;
+            var script = runtime is null ? Launcher($"{program}.dll")
+                : isWindows ? $"@\"%~dp0..\\lib\\{program}.exe\" %*\r\n"
+                : $"#!/bin/sh\nexec \"$(dirname \"$(readlink -f \"$0\")\")/../lib/{program}\" \"$@\"\n";
+            files.Add(isWindows ? $"bin/{name}.cmd" : $"bin/{name}", (Encoding.UTF8.GetBytes(script), Executable));
+        }
+
         void AddFolder(string name, string folder)
         {
             foreach (var file in Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories))
             {
                 var inside = $"{name}/{Path.GetRelativePath(folder, file).Replace('\\', '/')}";
-                if (!Excluded().IsMatch(inside)) files.Add(inside, (File.ReadAllBytes(file), Readable));
+                var mode = inside is "lib/dynamo" or "lib/Dynamo.Node" or "lib/createdump" ? Executable : Readable;
+                if (!Excluded().IsMatch(inside)) files.Add(inside, (File.ReadAllBytes(file), mode));
             }
         }
     }

@@ -5,24 +5,35 @@ internal static class TarballVerb
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
+    private static readonly string[] Runtimes =
+        ["linux-x64", "linux-arm64", "linux-musl-x64", "osx-x64", "osx-arm64", "win-x64"];
+
     /// <summary>Runs the verb.</summary>
     /// <returns>The exit code; 1 when something could not be built.</returns>
     public static int Run(string[] args)
     {
-        var to = args switch
+        var to = Path.Combine(Repository.Root, "artifacts");
+        string? runtime = null;
+        foreach (var option in args.Chunk(2))
         {
-            [] => Path.Combine(Repository.Root, "artifacts"),
-            ["--to", { Length: > 0 } folder] => Path.GetFullPath(folder),
-            _ => null,
-        };
-        if (to is null)
-        {
-            Console.Error.WriteLine("tarball takes nothing but --to FOLDER.");
-            return 2;
+            switch (option)
+            {
+                case ["--to", { Length: > 0 } folder]:
+                    to = Path.GetFullPath(folder);
+                    break;
+                case ["--runtime", var identifier] when Runtimes.Contains(identifier):
+                    runtime = identifier;
+                    break;
+                default:
+                    Console.Error.WriteLine(
+                        $"Invalid option '{string.Join(' ', option)}'. tarball takes --to FOLDER, and --runtime with "
+                        + $"one of {string.Join(", ", Runtimes)}.");
+                    return 2;
+            }
         }
 
         Console.Error.WriteLine("Building ...");
-        if (!TryMake(to, out var output))
+        if (!TryMake(to, runtime, out var output))
         {
             Console.Error.WriteLine(output);
             return 1;
@@ -33,23 +44,26 @@ internal static class TarballVerb
     }
 
     // The output is the archive's path, or the error message.
-    private static bool TryMake(string to, out string output)
+    private static bool TryMake(string to, string? runtime, out string output)
     {
+        // App hosts are platform-specific, so the archive that serves all architectures has none.
+        string[] kind = runtime is null
+            ? ["-p:UseAppHost=false"]
+            : ["--runtime", runtime, "--self-contained", "-p:PublishReadyToRun=true", "-p:PackAsTool=false"];
         var programs = Directory.CreateTempSubdirectory("dynamo-tarball-").FullName;
         try
         {
             foreach (var project in (string[])["src/Dynamo.Node/Dynamo.Node.csproj", "src/Dynamo.Cli/Dynamo.Cli.csproj"])
             {
-                // No app hosts: they are platform-specific, and one archive serves all architectures.
                 var published = DotNet.Run(
                     Limit,
-                    ["publish", Repository.At(project), "-c", Repository.Configuration, "-o", programs, "-p:UseAppHost=false", "-v:quiet", "-tl:off", "-nologo"]);
+                    ["publish", Repository.At(project), "-c", Repository.Configuration, "-o", programs, .. kind, "-v:quiet", "-tl:off", "-nologo"]);
                 if (published.Succeeded) continue;
                 output = string.Join(Environment.NewLine, published.Errors());
                 return false;
             }
 
-            output = Tarball.Write(programs, Directory.CreateDirectory(to).FullName);
+            output = Tarball.Write(programs, Directory.CreateDirectory(to).FullName, runtime);
             return true;
         }
         finally

@@ -167,10 +167,11 @@ internal sealed class ClientLoad(string program, Terminal terminal, bool isJson)
     /// <exception cref="CommandFailure">The program ended without a report.</exception>
     public async Task<int> Run(IReadOnlyList<string> arguments, CancellationToken cancel)
     {
-        var isAssembly = program.EndsWith(".dll", StringComparison.OrdinalIgnoreCase);
-        var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";
-        string[] command = [.. isAssembly ? [program] : Array.Empty<string>(), "client-bench", .. arguments];
-        var start = new ProcessStartInfo(isAssembly ? host : program, command) { RedirectStandardOutput = true };
+        var command = ProgramCommand.Of(program);
+        var start = new ProcessStartInfo(command.Executable, [.. command.Arguments, "client-bench", .. arguments])
+        {
+            RedirectStandardOutput = true,
+        };
         // As in this tool, disable thread pool spinning, which would take CPU time from the nodes.
         start.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
         using var process = Process.Start(start)!;

@@ -90,9 +90,12 @@ internal static class DoctorCommand
 
     private static async Task<(int Code, string Text, string Error)> RunNodeProgram(string node, string[] arguments, CancellationToken cancel)
     {
-        var isAssembly = node.EndsWith(".dll", StringComparison.OrdinalIgnoreCase);
-        var program = !isAssembly ? node : Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet";
-        var start = new ProcessStartInfo(program, isAssembly ? [node, .. arguments] : arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var command = ProgramCommand.Of(node);
+        var start = new ProcessStartInfo(command.Executable, [.. command.Arguments, .. arguments])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         using var process = Process.Start(start)!;
         var (text, error) = (process.StandardOutput.ReadToEndAsync(cancel), process.StandardError.ReadToEndAsync(cancel));
         await process.WaitForExitAsync(cancel);

@@ -133,14 +133,12 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
     public string Name => Options.Names[Index];
 
     /// <summary>The executable to start.</summary>
-    public string Executable => IsAssembly
-        ? Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } host ? host : "dotnet"
-        : Program;
+    public string Executable => ProgramCommand.Of(Program).Executable;
 
     /// <summary>Its arguments: settings that override the node's defaults.</summary>
     public IReadOnlyList<string> Arguments =>
     [
-        .. IsAssembly ? [Program] : Array.Empty<string>(),
+        .. ProgramCommand.Of(Program).Arguments,
         .. Setting("dynamo.node.name", Name),
         .. Setting("dynamo.http.port", $"{Options.HttpPort(Index)}"),
         .. Options.RiakPort(Index) is { } riak ? Setting("dynamo.riak.port", $"{riak}") : [],
@@ -188,8 +186,6 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         $"\"{text.Replace("\\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("$", @"\u0024", StringComparison.Ordinal)}\"";
 
     private static string[] Setting(string key, string value) => ["-D", $"{key}={value}"];
-
-    private bool IsAssembly => Program.EndsWith(".dll", StringComparison.OrdinalIgnoreCase);
 }
 
 /// <summary>Turns SIGINT, SIGTERM and SIGHUP into a cancellation token for a graceful stop.</summary>
