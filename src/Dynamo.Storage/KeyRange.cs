@@ -9,6 +9,7 @@ internal readonly struct KeyRange
     private static readonly byte[] LowestName = [0], LowestRow = [0, 1, 0];
 
     private readonly Key? _crdtKey;
+    private readonly Key? _before;
 
     /// <summary>Creates the range of a bucket (null for all) after a key, which may be in another bucket.</summary>
     public KeyRange(string? bucket, Key? after)
@@ -33,6 +34,16 @@ internal readonly struct KeyRange
     private KeyRange(Key whole, Key? after)
         : this((string?)null, after) => (_crdtKey, Start) = (whole, after ?? whole);
 
+    private KeyRange(RowBounds bounds)
+        : this((string?)null, bounds.After)
+    {
+        BucketUtf8 = bounds.After.BucketUtf8.ToArray();
+        _before = bounds.Before;
+    }
+
+    /// <summary>Returns the range between two keys of a bucket.</summary>
+    public static KeyRange Between(RowBounds bounds) => new(bounds);
+
     /// <summary>Returns the range of a CRDT's rows, including its own, after a key.</summary>
     public static KeyRange OfRows(Key whole, Key? after) => new(whole, after);
 
@@ -50,11 +61,13 @@ internal readonly struct KeyRange
 
     /// <summary>Whether a key is in the range.</summary>
     public bool Contains(Key key) =>
-        !IsEmpty && (After is null || key.CompareTo(After) > 0)
+        !IsEmpty && (After is null || key.CompareTo(After) > 0) && !IsAboveBound(key)
         && (BucketUtf8 is null || key.BucketUtf8.SequenceEqual(BucketUtf8)) && (_crdtKey is null || key.IsRowOf(_crdtKey));
 
     /// <summary>Returns whether the whole range sorts before the key.</summary>
     public bool EndsBefore(Key key) => _crdtKey is null
-        ? BucketUtf8 is not null && key.BucketUtf8.SequenceCompareTo(BucketUtf8) > 0
+        ? IsAboveBound(key) || (BucketUtf8 is not null && key.BucketUtf8.SequenceCompareTo(BucketUtf8) > 0)
         : !key.IsRowOf(_crdtKey) && key.CompareTo(_crdtKey) > 0;
+
+    private bool IsAboveBound(Key key) => _before is not null && key.CompareTo(_before) >= 0;
 }

@@ -33,6 +33,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             ListRequest list => ("dynamo.list", list.Bucket ?? "", null),
             FindRequest find => ("dynamo.find", find.Range.Bucket, null),
             RangeReadRequest range => ("dynamo.range", range.Partition.Bucket, range.Partition),
+            ScanRequest scan => ("dynamo.scan", scan.Bucket, null),
             CommitRequest { Actions: [{ Key: var first }, ..] } => ("dynamo.commit", first.Bucket, first),
             ReadTogetherRequest { Keys: [var first, ..] } => ("dynamo.read_together", first.Bucket, first),
             _ => ("dynamo.request", "", (Key?)null),

@@ -276,6 +276,18 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
                 var all = engine.ScanAll(partition, after, limit)
                     .Select(x => (x.Key, x.Stored ?? engine.Read(partition, x.Key).Stored!));
                 Assert.True(scan.SequenceEqual(all), $"{where}: all rows");
+
+                var bounds = new RowBounds(after, Keys.LastOrDefault(key => key.Bucket == after.Bucket && limit % 2 == 0));
+                var within = expected.Records
+                    .Where(x => x.Key.Item1 == partition && x.Key.Item2.Bucket == after.Bucket && bounds.Contains(x.Key.Item2))
+                    .Select(x => (x.Key.Item2, x.Value)).Take(limit).ToList();
+                var between = engine.ScanBetween(partition, bounds, limit, valueBytes: 1000)
+                    .Select(x => (x.Key, x.Stored ?? engine.Read(partition, x.Key).Stored!));
+                Assert.True(within.SequenceEqual(between), $"{where}: rows between");
+                Assert.Equal(
+                    within.Select(x => (x.Item1, x.Value.Floor)),
+                    engine.ScanBetween(partition, bounds, limit, valueBytes: null)
+                        .Select(x => (x.Key, (x.Stored ?? engine.Read(partition, x.Key).Stored!).Floor)));
             }
 
             var before = after ?? Keys[^1];

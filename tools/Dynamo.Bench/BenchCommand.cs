@@ -26,7 +26,7 @@ internal sealed class BenchCommand : RootCommand
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
-        The peers scenarios, transactions and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
+        The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:

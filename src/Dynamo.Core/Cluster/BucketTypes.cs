@@ -78,6 +78,7 @@ public static partial class BucketTypes
         CommitRequest { Actions: [var first, ..] } => first.Key.Bucket,
         ReadTogetherRequest { Keys: [var first, ..] } => first.Bucket,
         RangeReadRequest range => range.Partition.Bucket,
+        ScanRequest scan => scan.Bucket,
         UpdateRequest update => update.Key.Bucket,
         DeleteRequest delete => delete.Key.Bucket,
         IncrementRequest increment => increment.Key.Bucket,

@@ -112,6 +112,7 @@ internal enum RequestTag : byte
     RangeReadRequest = 50,
     CommitRequest = 51,
     ReadTogetherRequest = 52,
+    ScanRequest = 55,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -140,4 +141,5 @@ internal enum OutcomeTag : byte
     Canceled = 52,
     TokenReused = 53,
     KeySnapshot = 54,
+    ScanPage = 55,
 }

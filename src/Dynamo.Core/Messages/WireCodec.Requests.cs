@@ -66,7 +66,7 @@ public static partial class WireCodec
             case BucketAdminRequest r:
                 WriteAdministration(to, r);
                 break;
-            case RangeReadRequest or CommitRequest or ReadTogetherRequest:
+            case RangeReadRequest or ScanRequest or CommitRequest or ReadTogetherRequest:
                 WriteTransaction(to, request);
                 break;
             case ReadListing r:
@@ -110,6 +110,7 @@ public static partial class WireCodec
             RequestTag.WatchRequest => ReadWatchRequest(ref from),
             RequestTag.BucketAdminRequest => ReadBucketAdminRequest(ref from),
             RequestTag.RangeReadRequest => ReadRangeRequest(ref from),
+            RequestTag.ScanRequest => ReadScanRequest(ref from),
             RequestTag.CommitRequest => ReadCommitRequest(ref from),
             RequestTag.ReadTogetherRequest => new ReadTogetherRequest(Keys(ref from)) { Timeout = OptionalSpan(ref from) },
             RequestTag.IncrementRequest => Increment(ref from),
@@ -234,7 +235,7 @@ public static partial class WireCodec
             case CurrentProperties o:
                 WriteAdministration(to, o);
                 break;
-            case RangePage or Committed or Canceled or TokenReused or KeySnapshot:
+            case RangePage or ScanPage or Committed or Canceled or TokenReused or KeySnapshot:
                 WriteTransaction(to, outcome);
                 break;
             case Listing o:
@@ -293,7 +294,7 @@ public static partial class WireCodec
             OutcomeTag.ConditionFailed => new ConditionFailed(from.Bool()),
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.CurrentProperties => new CurrentProperties(BucketProperties(ref from, out _)),
-            >= OutcomeTag.RangePage and <= OutcomeTag.KeySnapshot => ReadTransactionOutcome((OutcomeTag)tag, ref from),
+            >= OutcomeTag.RangePage and <= OutcomeTag.ScanPage => ReadTransactionOutcome((OutcomeTag)tag, ref from),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(

@@ -17,6 +17,14 @@ public static partial class WireCodec
                 to.Count(r.Limit);
                 OptionalSpan(to, r.Timeout);
                 break;
+            case ScanRequest r:
+                to.Byte((byte)RequestTag.ScanRequest);
+                to.Bytes(TypedBucket.Utf8(r.Bucket));
+                Cursor(to, r.From);
+                Partition(to, r.Last);
+                to.Count(r.Limit);
+                OptionalSpan(to, r.Timeout);
+                break;
             case CommitRequest r:
                 to.Byte((byte)RequestTag.CommitRequest);
                 Page(to, r.Actions, action => Action(to, action));
@@ -36,6 +44,12 @@ public static partial class WireCodec
     private static RangeReadRequest ReadRangeRequest(ref WireReader from) =>
         new(Key(ref from), SortRange(ref from), from.Count(int.MaxValue)) { Timeout = OptionalSpan(ref from) };
 
+    private static ScanRequest ReadScanRequest(ref WireReader from) =>
+        new(from.Bucket()?.Text ?? "", Cursor(ref from), Partition(ref from), from.Count(int.MaxValue))
+        {
+            Timeout = OptionalSpan(ref from),
+        };
+
     private static CommitRequest ReadCommitRequest(ref WireReader from) =>
         new(Page(ref from, Action)) { Token = Token(ref from), Timeout = OptionalSpan(ref from) };
 
@@ -47,6 +61,12 @@ public static partial class WireCodec
                 to.Byte((byte)OutcomeTag.RangePage);
                 Items(to, o.Items);
                 OptionalBound(to, o.ContinueAfter);
+                break;
+            case ScanPage o:
+                to.Byte((byte)OutcomeTag.ScanPage);
+                Items(to, o.Items);
+                to.Bool(o.Next is not null);
+                if (o.Next is { } next) Cursor(to, next);
                 break;
             case Committed o:
                 to.Byte((byte)OutcomeTag.Committed);
@@ -80,6 +100,7 @@ public static partial class WireCodec
     private static Outcome? ReadTransactionOutcome(OutcomeTag tag, ref WireReader from) => tag switch
     {
         OutcomeTag.RangePage => new RangePage(KeyedValues(ref from), OptionalBound(ref from)),
+        OutcomeTag.ScanPage => new ScanPage(KeyedValues(ref from), from.Bool() ? Cursor(ref from) : null),
         OutcomeTag.Committed => new Committed(Page(ref from, static (ref WireReader from) =>
             new Stored(Context(ref from), []) { Version = from.Signed() })),
         OutcomeTag.Canceled => new Canceled(Page(ref from, static (ref WireReader from) => new ActionFailure(
@@ -130,6 +151,15 @@ public static partial class WireCodec
     private static SortRange SortRange(ref WireReader from) =>
         new(from.Bytes(Core.Key.MaxNameBytes).ToArray(), OptionalBound(ref from), from.Bool());
 
+    private static void Cursor(WireWriter to, ScanCursor cursor)
+    {
+        Partition(to, cursor.Partition);
+        to.Bytes(cursor.After.Span);
+    }
+
+    private static ScanCursor Cursor(ref WireReader from) =>
+        new(Partition(ref from), from.Bytes(Core.Key.MaxNameBytes).ToArray());
+
     private static void OptionalBound(WireWriter to, ReadOnlyMemory<byte>? bound)
     {
         to.Bool(bound is not null);
@@ -147,7 +177,7 @@ public static partial class WireCodec
         to.Count(items.Length);
         for (var i = 0; i < items.Length; i++)
         {
-            NextItemKey(to, items[i].Key, isFirst: i == 0);
+            NextItemKey(to, items[i].Key, i == 0 ? null : items[i - 1].Key);
             RecordCodec.Write(to, items[i].Found.Siblings, includeExpiry: true);
             to.Bytes(items[i].Found.Context.Span);
         }
@@ -158,7 +188,7 @@ public static partial class WireCodec
         var items = ImmutableArray.CreateBuilder<KeyedValue>();
         for (var left = from.Count(RangeReadRequest.MaxLimit); left > 0 && !from.Failed; left--)
         {
-            var key = NextItemKey(ref from, items.Count == 0 ? null : items[0].Key);
+            var key = NextItemKey(ref from, items.Count == 0 ? null : items[^1].Key);
             items.Add(new KeyedValue(key, new Found(RecordCodec.ReadSiblings(ref from), Context(ref from))));
         }
 
@@ -170,7 +200,7 @@ public static partial class WireCodec
         to.Count(page.Rows.Length);
         for (var i = 0; i < page.Rows.Length; i++)
         {
-            NextItemKey(to, page.Rows[i].Key, isFirst: i == 0);
+            NextItemKey(to, page.Rows[i].Key, i == 0 ? null : page.Rows[i - 1].Key);
             RecordCodec.Write(to, page.Rows[i].Record);
         }
 
@@ -181,20 +211,24 @@ public static partial class WireCodec
     {
         var rows = ImmutableArray.CreateBuilder<RangeRow>();
         for (var left = from.Count(MaxListed); left > 0 && !from.Failed; left--)
-            rows.Add(new RangeRow(NextItemKey(ref from, rows.Count == 0 ? null : rows[0].Key), RecordCodec.ReadRecord(ref from)));
+            rows.Add(new RangeRow(NextItemKey(ref from, rows.Count == 0 ? null : rows[^1].Key), RecordCodec.ReadRecord(ref from)));
         return new RangeRows(rows.DrainToImmutable(), OptionalBound(ref from));
     }
 
-    // The items of a page share their bucket, partition key and position, which only the first one carries.
-    private static void NextItemKey(WireWriter to, Key key, bool isFirst)
+    // Consecutive items of a partition key share their bucket and position, which only the first one carries.
+    private static void NextItemKey(WireWriter to, Key key, Key? previous)
     {
-        if (isFirst) Key(to, key);
-        else to.Bytes(key.SortKey);
+        var isShared = previous?.SharesPartitionKeyWith(key) == true;
+        if (previous is not null) to.Bool(isShared);
+        if (isShared) to.Bytes(key.SortKey);
+        else Key(to, key);
     }
 
-    private static Key NextItemKey(ref WireReader from, Key? first)
+    private static Key NextItemKey(ref WireReader from, Key? previous)
     {
-        var key = first?.WithSortKey(from.Bytes(SortedBucket.MaxSortKeyBytes)) ?? Key(ref from);
+        var key = previous is not null && from.Bool()
+            ? previous.WithSortKey(from.Bytes(SortedBucket.MaxSortKeyBytes))
+            : Key(ref from);
         if (!from.Failed && !key.IsSorted) from.Fail("An item of a range is not in a sorted bucket.");
         return key;
     }

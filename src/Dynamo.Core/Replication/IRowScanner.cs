@@ -1,20 +1,62 @@
 namespace Dynamo.Core;
 
-/// <summary>A store that can read small records together with their keys.</summary>
+/// <summary>A store that can read records together with their keys, without skipping corrupt ones.</summary>
 /// <remarks>It is separate from <see cref="INodeStore"/>, because an internal member would break its proxies.</remarks>
 internal interface IRowScanner
 {
     /// <inheritdoc cref="RowScans.ScanAll"/>
     IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(PartitionId partition, Key after, int limit);
+
+    /// <inheritdoc cref="RowScans.ScanBetween"/>
+    List<(Key Key, StoredRecord? Stored)> ScanBetween(PartitionId partition, RowBounds bounds, int limit, int? valueBytes);
+}
+
+/// <summary>The exclusive bounds of a scan within one bucket.</summary>
+/// <param name="After">The lower bound, which also names the bucket.</param>
+/// <param name="Before">The upper bound, or null for the end of the bucket.</param>
+internal sealed record RowBounds(Key After, Key? Before)
+{
+    /// <summary>Returns whether a key of the bucket is within the bounds.</summary>
+    public bool Contains(Key key) => key.Name.SequenceCompareTo(After.Name) > 0 && !EndsBefore(key);
+
+    /// <summary>Returns whether a key of the bucket is at or above the upper bound.</summary>
+    public bool EndsBefore(Key key) => Before is not null && key.Name.SequenceCompareTo(Before.Name) >= 0;
 }
 
 /// <summary>Scans that use <see cref="IRowScanner"/> where a store implements it.</summary>
 internal static class RowScans
 {
+    private const int MaxKeysPerCall = 128;
+
     /// <summary>Returns a page of a partition's keys in order, each with its record if that is cheap to read.</summary>
     /// <remarks>Corrupt records are not skipped. They are null, like large ones, and must be read singly.</remarks>
     public static IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(
         this INodeStore store, PartitionId partition, Key after, int limit) => store is IRowScanner scanner
         ? scanner.ScanAll(partition, after, limit)
         : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
+
+    /// <summary>Returns the keys within some bounds in order, each with its record, or null if it must be read singly.</summary>
+    /// <remarks>
+    /// Fewer rows than the limit are returned only at the end. Corrupt records are null, and may be above the bounds.
+    /// Large values are read until they add up to <c>valueBytes</c>. If that is null, version metadata may replace them.
+    /// </remarks>
+    public static List<(Key Key, StoredRecord? Stored)> ScanBetween(
+        this INodeStore store, PartitionId partition, RowBounds bounds, int limit, int? valueBytes)
+    {
+        if (store is IRowScanner scanner) return scanner.ScanBetween(partition, bounds, limit, valueBytes);
+        List<(Key Key, StoredRecord? Stored)> rows = [];
+        for (var after = bounds.After; rows.Count < limit; after = rows[^1].Key)
+        {
+            var keys = store.ScanKeys(partition, after.Bucket, after, Math.Min(limit - rows.Count, MaxKeysPerCall));
+            foreach (var (key, _) in keys)
+            {
+                if (bounds.EndsBefore(key)) return rows;
+                rows.Add((key, null));
+            }
+
+            if (keys.Count == 0) break;
+        }
+
+        return rows;
+    }
 }

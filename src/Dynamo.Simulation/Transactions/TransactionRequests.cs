@@ -40,13 +40,9 @@ internal sealed class TransactionRequests(TransactionKeys keys, int longValues)
         Found or NotFound or Stored => Succeed(operation, [outcome]),
         KeySnapshot snapshot => Succeed(operation, snapshot.Values),
         Committed committed => Succeed(operation, committed.Writes),
-        RangePage page => operation with
-        {
-            Outcome = RegisterOutcome.Ok,
-            Range = operation.Range! with { IsComplete = page.ContinueAfter is null },
-            Accesses = operation.Accesses.AddRange(page.Items.Select(item =>
-                ResultOf(operation, new KeyAccess(keys.NameOf(item.Key), AccessKind.Get), item.Found))),
-        },
+        RangePage page => AddPage(operation, page.Items, isLast: page.ContinueAfter is null),
+        ScanPage page => AddPage(
+            operation, page.Items.Where(item => operation.Range!.Contains(keys.NameOf(item.Key))), isLast: page.Next is null),
         ConditionFailed => Cancel(operation, static _ => true),
         Canceled canceled => Cancel(operation, access => canceled.Failures.Any(failure =>
             failure.Key.Equals(keys[access.Key]) && failure.Reason != CancelReason.Conflict)),
@@ -64,6 +60,14 @@ internal sealed class TransactionRequests(TransactionKeys keys, int longValues)
     {
         Outcome = RegisterOutcome.ConditionFailed,
         Accesses = [.. operation.Accesses.Select(access => access with { HasFailed = hasFailed(access) })],
+    };
+
+    private MapOperation AddPage(MapOperation operation, IEnumerable<KeyedValue> items, bool isLast) => operation with
+    {
+        Outcome = RegisterOutcome.Ok,
+        Range = operation.Range! with { IsComplete = isLast },
+        Accesses = operation.Accesses.AddRange(items.Select(item =>
+            ResultOf(operation, new KeyAccess(keys.NameOf(item.Key), AccessKind.Get), item.Found))),
     };
 
     private MapOperation Succeed(MapOperation operation, IReadOnlyList<Outcome> results) => operation with

@@ -85,7 +85,8 @@ internal sealed class TransactionWorkload
         _history.Add(operation);
         if (_simulator.Trace.Tells)
             _simulator.Trace.WriteLine(_simulator.Now, client, $"sends to {node.Name}: {operation} {token}");
-        if (operation.Range is { } range) ReadPage(node, operation, TransactionKeys.RangeOf(range));
+        if (operation.Range is { IsDescending: false } && operation.Id % 2 == 0) Scan(node, operation, ScanOfItems());
+        else if (operation.Range is { } range) ReadPage(node, operation, TransactionKeys.RangeOf(range));
         else Request(node, _requests.RequestOf(operation, token), outcome => End(_requests.ResultOf(operation, outcome), outcome));
 
         void ReadPage(SimulatedNode at, MapOperation read, SortRange rest)
@@ -102,12 +103,36 @@ internal sealed class TransactionWorkload
             });
         }
 
+        // A scan covers the whole bucket, so it is judged by the items that it returns within the operation's bounds.
+        void Scan(SimulatedNode at, MapOperation read, ScanRequest scan)
+        {
+            var limit = _random.Chance(0.5) ? RangeReadRequest.MaxLimit : 1 + _random.Below(3);
+            Request(at, scan with { Limit = limit }, outcome =>
+            {
+                var result = _requests.ResultOf(read, outcome);
+                if (outcome is ScanPage { Next: { } next } && result.Accesses.Length <= TransactionKeys.All.Length)
+                    Scan(RandomNode(), result, scan with { From = next });
+                else
+                    End(result, outcome);
+            });
+        }
+
         void End(MapOperation result, Outcome? outcome)
         {
             _history[(int)result.Id - 1] = result = result with { Ended = _simulator.Now };
             if (_simulator.Trace.Tells) _simulator.Trace.WriteLine(_simulator.Now, client, $"{result} {outcome?.Sentence}");
             done(result);
         }
+    }
+
+    // Starts up to two partitions before that of the items, and ends at most one after it.
+    private ScanRequest ScanOfItems()
+    {
+        var item = Keys[TransactionKeys.Items[0]];
+        var partition = _simulator.Ring.PartitionOf(item).Index;
+        var first = new PartitionId(Math.Max(0, partition - _random.Below(3)));
+        var last = new PartitionId(Math.Min(_simulator.Ring.PartitionCount - 1, partition + _random.Below(2)));
+        return new ScanRequest(item.Bucket, new ScanCursor(first), last, Limit: 1);
     }
 
     // Calls back once, outside the node's step. A client that gives up on a paused node leaves its request running.

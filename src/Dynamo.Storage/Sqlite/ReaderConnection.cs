@@ -75,6 +75,27 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         }
     }
 
+    /// <summary>Returns the rows of a range as <see cref="RowScans.ScanBetween"/> does.</summary>
+    /// <remarks>It takes large values from the row cache, but adds none, so that a long scan evicts nothing.</remarks>
+    public IEnumerable<(Key Key, StoredRecord? Item)> RecordsIn(
+        PartitionId partition, KeyRange range, CorruptKeys corruptKeys, long? valueBytes, RowCache rowCache)
+    {
+        foreach (var (key, row, isIntact) in ScanRecords(partition, range, corruptKeys))
+        {
+            if (isIntact && range.EndsBefore(key)) yield break;
+            var readsLarge = valueBytes is not null && row.NumberOrNull(7) is not null;
+            StoredRecord? stored = null;
+            if (isIntact && !(readsLarge && valueBytes <= 0))
+            {
+                if (readsLarge && rowCache.Read(new RecordRow(partition, key)) is { } cached) stored = cached.Stored();
+                else if (Rows.TryReadVerifiedRecord(row, 2, readsLarge ? Bodies : null, out var read)) stored = read;
+                if (readsLarge) valueBytes -= stored?.Record.EstimatedSize ?? 0;
+            }
+
+            yield return (key, stored);
+        }
+    }
+
     /// <summary>Returns keys in order and whether they are deleted, including those of damaged records.</summary>
     /// <remarks>Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null.</remarks>
     public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>

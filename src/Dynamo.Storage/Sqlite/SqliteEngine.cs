@@ -218,13 +218,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         List<(Key, StoredRecord?)> logged =
             [.. _memtable.Keys(partition, range, (long)limit + pending.Count).Select(static row => (row.Key, (StoredRecord?)null))];
         return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord?, (Key, StoredRecord?)>(
-            MergedPage.UnionByKey(logged, reader.SmallRecords(partition, range, corrupt)), pending, limit, Merge));
-
-        static bool Merge(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord?) result)
-        {
-            result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored : stored);
-            return latest?.Change is not StoreChange.RemoveRecord;
-        }
+            MergedPage.UnionByKey(logged, reader.SmallRecords(partition, range, corrupt)), pending, limit, MergeOrNull));
     }
 
     public IReadOnlyList<PartitionId> Partitions()

@@ -68,12 +68,12 @@ public class WireTagTests
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
-            + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52", Numbers<RequestTag>());
+            + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52 ScanRequest=55", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"
             + " ConditionFailed=20 WatchPage=30 CurrentProperties=45"
-            + " RangePage=50 Committed=51 Canceled=52 TokenReused=53 KeySnapshot=54",
+            + " RangePage=50 Committed=51 Canceled=52 TokenReused=53 KeySnapshot=54 ScanPage=55",
             Numbers<OutcomeTag>());
 
         // Enums whose values are sent on the wire.

@@ -17,6 +17,10 @@ internal static class AnyTransaction
     public static readonly ImmutableArray<Func<Prng, ClientRequest>> Requests =
     [
         r => new RangeReadRequest(SortedKey(r), Range(r), r.Below(2000)) { Timeout = Any.MaybeSpan(r) },
+        r => new ScanRequest(SortedKey(r).Bucket, Cursor(r), new PartitionId(r.Below(256)), r.Below(2000))
+        {
+            Timeout = Any.MaybeSpan(r),
+        },
         r => new CommitRequest(Any.Many(r, 3, Action))
         {
             Token = r.Chance(0.5) ? null : new TransactionToken(Any.Text(r), r.Below(1000)),
@@ -28,6 +32,7 @@ internal static class AnyTransaction
     public static readonly ImmutableArray<Func<Prng, Outcome>> Outcomes =
     [
         Page,
+        r => new ScanPage([.. Page(r).Items, .. Page(r).Items], r.Chance(0.5) ? Cursor(r) : null),
         r => new Committed(Any.Many(r, 4, static x => new Stored(Context(x), []) { Version = x.Below(1 << 30) })),
         r => new Canceled(
             Any.Many(r, 4, static x => new ActionFailure(x.Below(100), Any.Key(x), (CancelReason)x.Below(3)))),
@@ -69,6 +74,8 @@ internal static class AnyTransaction
         if (r.Chance(0.5)) return null;
         return Any.Bytes(r, r.Below(4));
     }
+
+    private static ScanCursor Cursor(Prng r) => new(new PartitionId(r.Below(256)), Any.Bytes(r, r.Below(4)));
 
     private static Intent Intent(Prng r) => r.Chance(0.2) ? new Intent(r.Below(1 << 30), r.Next()) : new Intent(
         r.Below(1 << 30), r.Next(), new TransactionToken($"t{r.Below(100)}").RecordKey("type"), r.Below(1 << 30),

@@ -70,6 +70,11 @@ internal sealed record Scenario(
             SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
             Schedule = Schedule.SingleRound,
         },
+        new("ranges", false, "only the range reads of transactions", TransactionsScenario.RangesRound)
+        {
+            SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
+            Schedule = Schedule.SingleRound,
+        },
         new(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
             WatchScenario.Round),

@@ -21,8 +21,14 @@ internal static class TransactionsScenario
         new(Ours(Ranges), Etcd(Ranges, Best), Sample.NodesMicroseconds),
     ];
 
-    public static async IAsyncEnumerable<Sample> Round(
-        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    public static IAsyncEnumerable<Sample> Round(BenchEnvironment env, CancellationToken cancel) =>
+        Measure(env, Workloads, cancel);
+
+    public static IAsyncEnumerable<Sample> RangesRound(BenchEnvironment env, CancellationToken cancel) =>
+        Measure(env, [Ranges], cancel);
+
+    private static async IAsyncEnumerable<Sample> Measure(
+        BenchEnvironment env, string[] workloads, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var fleet = await NodeFleet.Start(env.Within("dynamo"), Nodes, "sqlite", cancel);
         await fleet.CreateBucketType(Type, """{"consistent":true}""", cancel);
@@ -32,11 +38,11 @@ internal static class TransactionsScenario
         // etcd is compiled ahead of time, so only its load generator needs a warm-up.
         await using var theirs = new LoadSession(
             env with { WarmUp = env.WarmUp / 3 }, "etcd", etcd, ["transactions", "--etcd", etcd.Urls]);
-        string[] loads = [.. Workloads.Select(Options)];
+        string[] loads = [.. workloads.Select(Options)];
         await ours.WarmUp(loads, cancel);
         await theirs.WarmUp(loads, cancel);
 
-        foreach (var workload in Workloads)
+        foreach (var workload in workloads)
         {
             List<(LoadSession Session, string Name, string Options)> subjects =
             [

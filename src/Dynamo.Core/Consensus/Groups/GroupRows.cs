@@ -149,22 +149,33 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         }
     }
 
+    /// <summary>Returns the result of <see cref="RowScans.ScanBetween"/>, or null if the store fails.</summary>
+    public List<(Key Key, StoredRecord? Stored)>? ScanBetween(RowBounds bounds, int limit, int? valueBytes) =>
+        CheckedScan(() => node.Store.ScanBetween(Partition, bounds, limit, valueBytes));
+
     /// <summary>Returns the next keys, each with its record unless that is large or corrupt; null if the store fails.</summary>
-    /// <remarks>A page with fewer rows than the limit is the last.</remarks>
-    public List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after, int limit = PageSize)
+    /// <remarks>A page with fewer than <see cref="PageSize"/> rows is the last.</remarks>
+    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after) => CheckedScan(() =>
     {
         var (prefix, rows) = (TypedBucket.OfType(group.Id.Type), new List<(Key Key, StoredRecord? Stored)>());
         after ??= Key.Bound(prefix, [0]);
+
+        // The buckets of a type are adjacent in key order.
+        while (rows.Count < PageSize)
+        {
+            var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count);
+            rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
+            if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
+        }
+
+        return rows;
+    });
+
+    private List<(Key Key, StoredRecord? Stored)>? CheckedScan(Func<List<(Key Key, StoredRecord? Stored)>> scan)
+    {
         try
         {
-            // The buckets of a type are adjacent in key order.
-            while (rows.Count < limit)
-            {
-                var page = node.Store.ScanAll(Partition, after, limit - rows.Count);
-                rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
-                if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
-            }
-
+            var rows = scan();
             if (DiscardedRows.Report(node.Self, node.Store, node.Effects).Contains(Partition)) group.OnDamage();
 
             // Another state machine may have taken the report.

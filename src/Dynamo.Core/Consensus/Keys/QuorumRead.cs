@@ -15,7 +15,6 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private ConsistentRow _row;
     private VoteCount _votes;
     private PaxosRead? _request;
-    private int _nextVoter = 1;
 
     private bool NeedsEveryVoter => !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
 
@@ -76,25 +75,17 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private bool QueryEveryVoter()
     {
         if (!_configuration.Voters.All(voter => Node.IsReachable(voter.Node))) return false;
-        while (_nextVoter < _configuration.Voters.Length) QueryNextVoter();
+        while (!_votes.IsExhausted) QueryNextVoter();
         WakeAfter(Node.HedgeDelay(_configuration));
         return true;
     }
 
     private bool QueryNextVoter()
     {
-        var voters = _configuration.Voters;
-        while (_nextVoter < voters.Length)
-        {
-            var index = (_ownIndex + _nextVoter++) % voters.Length;
-            if (!Node.IsReachable(voters[index].Node)) continue;
-            _votes.Expect(index);
-            Node.Send(voters[index].Node, _request ??= new PaxosRead(NewRequest(), key, _configuration.Epoch));
-            WakeAfter(_nextVoter < voters.Length ? Node.HedgeDelay(_configuration) : Node.TimeoutFor(_configuration));
-            return true;
-        }
-
-        return false;
+        if (_votes.ExpectNext(Node, _ownIndex) is not { } voter) return false;
+        Node.Send(voter, _request ??= new PaxosRead(NewRequest(), key, _configuration.Epoch));
+        WakeAfter(_votes.IsExhausted ? Node.TimeoutFor(_configuration) : Node.HedgeDelay(_configuration));
+        return true;
     }
 
     private void FallBack()

@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 /// A key with a chosen value has a row on at least one active voter of any majority, so the union of a majority's keys
 /// misses none. A row is returned if <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
 /// </remarks>
-internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key partition, PendingOperation pending)
+internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key scope, PendingOperation pending)
     : ConsensusTask(node)
 {
     /// <summary>The most rows that a voter reads for one call.</summary>
@@ -22,7 +22,6 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key pa
     private RowPage _page = null!;
     private RangeCheck _check = null!;
     private VoteCount _votes;
-    private int _nextVoter = 1;
     private bool _wantsEveryVoter, _wasQueued;
 
     /// <summary>Responds to another voter's check.</summary>
@@ -45,7 +44,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key pa
     public void Start()
     {
         var (range, limit) = (pending.Operation.Range!, Math.Clamp(pending.Operation.Limit, 1, MaxRows));
-        if (!group.IsServing || group.ScanRange(partition, range, limit, withValues: true) is not { } page)
+        if (!group.IsServing || group.ScanRange(scope, range, limit, withValues: true) is not { } page)
         {
             pending.Respond(Node, CallStatus.NotVoter);
             return;
@@ -56,12 +55,12 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key pa
         _wasQueued = Node.HasPendingWrites;
         _wantsEveryVoter = page.Rows.Exists(row => NeedsEveryVoter(row.Row));
         _check = new RangeCheck(
-            NewRequest(), partition, _configuration.Epoch, page.IsLast ? range : range.Through(page.LastKey!.SortKey),
+            NewRequest(), scope, _configuration.Epoch, page.IsLast ? range : range.Through(scope.PlaceOf(page.LastKey!)),
             page.Rows.Count, (page with { IsLast = true }).Digest());
         _votes = new VoteCount(_configuration);
         _votes.Expect(_ownIndex);
         _votes.Add(Node.Self, isGranted: true);
-        while (_wantsEveryVoter && _nextVoter < _configuration.Voters.Length) QueryNextVoter();
+        while (_wantsEveryVoter && !_votes.IsExhausted) QueryNextVoter();
         Continue();
     }
 
@@ -100,18 +99,10 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key pa
 
     private bool QueryNextVoter()
     {
-        var voters = _configuration.Voters;
-        while (_nextVoter < voters.Length)
-        {
-            var index = (_ownIndex + _nextVoter++) % voters.Length;
-            if (!Node.IsReachable(voters[index].Node)) continue;
-            _votes.Expect(index);
-            Node.Send(voters[index].Node, _check);
-            WakeAfter(Node.HedgeDelay(_configuration));
-            return true;
-        }
-
-        return false;
+        if (_votes.ExpectNext(Node, _ownIndex) is not { } voter) return false;
+        Node.Send(voter, _check);
+        WakeAfter(Node.HedgeDelay(_configuration));
+        return true;
     }
 
     private void Fail()
@@ -157,7 +148,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key pa
 
         return last is null
             ? new RangeRows(rows.DrainToImmutable(), null)
-            : new RangeRows(rows.DrainToImmutable(), last.SortKey.ToArray());
+            : new RangeRows(rows.DrainToImmutable(), scope.PlaceOf(last).ToArray());
     }
 
     private List<(Key Key, ConsistentRow Row)> WithMissingKeys(List<Dictionary<Key, Ballot>> lists, int direction)

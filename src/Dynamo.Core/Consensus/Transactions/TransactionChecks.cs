@@ -17,6 +17,7 @@ internal static class TransactionChecks
     /// <summary>Returns the rejection of a request that its bucket or the cluster does not support, otherwise null.</summary>
     public static Outcome? RejectUnsupported(ClientRequest request, ClusterView view)
     {
+        if (request is ScanRequest scan && scan.Validate(view.Ring.PartitionCount) is { } malformed) return malformed;
         var bucket = BucketTypes.BucketOf(request);
         var feature = request is CommitRequest or ReadTogetherRequest ? "Transactions"
             : SortedBucket.Is(bucket) ? "Sorted buckets"

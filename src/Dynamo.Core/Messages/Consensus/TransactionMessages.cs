@@ -10,7 +10,7 @@ internal sealed record RecoverRow(Key Key, Intent? Intent, long Version) : Messa
 
 /// <summary>A request that a voter compare its keys and accepted ballots in a range with the sender's.</summary>
 /// <param name="Id">The request id.</param>
-/// <param name="Partition">A key with the partition key.</param>
+/// <param name="Partition">A key with the partition key, or the result of <see cref="Key.ScopeOf"/>.</param>
 /// <param name="Epoch">The sender's epoch.</param>
 /// <param name="Range">The range.</param>
 /// <param name="Count">The number of rows that the sender has in the range.</param>
@@ -42,7 +42,7 @@ internal enum RangeCheckResult
 
 /// <summary>A voter's result for <see cref="OperationKind.Range"/>: every key that may have a value.</summary>
 /// <param name="Rows">The rows, in the range's direction.</param>
-/// <param name="ContinueAfter">The last sort key that the rows cover, or null if they cover the whole range.</param>
+/// <param name="ContinueAfter">The last sort key or name that the rows cover, or null if they cover the whole range.</param>
 internal sealed record RangeRows(ImmutableArray<RangeRow> Rows, ReadOnlyMemory<byte>? ContinueAfter);
 
 /// <summary>A key and its chosen record. The record is empty if the coordinator must read the key.</summary>

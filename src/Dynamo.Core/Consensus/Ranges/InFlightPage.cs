@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>A request that fills a page with the rows that voters return, and reads the doubtful ones singly.</summary>
+internal abstract class InFlightPage(
+    CoordinatingNode node, RequestOrigin origin, string operation, TimeSpan? timeout, int limit)
+    : InFlightCalls(node, origin, operation, timeout)
+{
+    // These bound the work for a range of tombstones, and the rounds that one request has in flight.
+    private const int MaxRepeatedScans = 7, MaxParallelReads = 32;
+
+    private int _repeatedScans;
+
+    public override bool IsReadOnly => true;
+
+    protected ImmutableArray<KeyedValue>.Builder Items { get; } = ImmutableArray.CreateBuilder<KeyedValue>();
+
+    /// <summary>The approximate size of <see cref="Items"/> in bytes.</summary>
+    protected long ItemBytes { get; private set; }
+
+    /// <summary>The number of items that the page still has room for.</summary>
+    protected int Room => ItemBytes >= RangeReadRequest.PageBytes ? 0 : limit - Items.Count;
+
+    /// <summary>Requests the first rows of a range, as many as the page has room for.</summary>
+    protected void Scan(Key scope, SortRange range, Action<CallResult> then) => Scan(scope, range, Room, then);
+
+    /// <summary>Adds the items of a range to the page, or sets the result if that fails.</summary>
+    /// <param name="scope">The scope of the range.</param>
+    /// <param name="range">The range.</param>
+    /// <param name="scanned">The result of the range's first scan.</param>
+    /// <param name="then">The action to run with the place to continue after, or with null at the range's end.</param>
+    protected void Fill(Key scope, SortRange range, CallResult scanned, Action<ReadOnlyMemory<byte>?> then)
+    {
+        if (scanned.Rows is not { } page)
+        {
+            Result = scanned.Failure;
+            return;
+        }
+
+        Add([.. page.Rows], next: 0, firstUnread: 0, used =>
+        {
+            if (used < page.Rows.Length) then(scope.PlaceOf(page.Rows[used - 1].Key).ToArray());
+            else if (page.ContinueAfter is not { } last || Room == 0 || _repeatedScans == MaxRepeatedScans)
+                then(page.ContinueAfter);
+            else ScanAgain(scope, range.After(last.Span), then);
+        });
+    }
+
+    private static bool IsDoubtful(RangeRow row) => row.Record is { IsEmpty: true } or { Intent: not null };
+
+    private void Scan(Key scope, SortRange range, int rows, Action<CallResult> then) => Call(
+        scope, new ConsistentOperation(OperationKind.Range) { Range = range, Limit = Math.Min(rows, RangeRead.MaxRows) },
+        then);
+
+    // The scan is longer than the page needs, to get past the tombstones that may have left it short.
+    private void ScanAgain(Key scope, SortRange rest, Action<ReadOnlyMemory<byte>?> then)
+    {
+        _repeatedScans++;
+        Scan(scope, rest, RangeRead.MaxRows, scanned => Fill(scope, rest, scanned, then));
+    }
+
+    // Reports the number of rows used, which is at least one if there are any, because the page had room.
+    private void Add(RangeRow[] rows, int next, int firstUnread, Action<int> then)
+    {
+        for (; next < rows.Length && Room > 0; next++)
+        {
+            if (next >= firstUnread && IsDoubtful(rows[next]))
+            {
+                ReadDoubtful(rows, next, then);
+                return;
+            }
+
+            var (key, record) = rows[next];
+            if (Node.OutcomeOf(key, record) is not Found found) continue;
+            Items.Add(new KeyedValue(key, found));
+            ItemBytes += key.Name.Length + record.EstimatedSize;
+        }
+
+        then(next);
+    }
+
+    private void ReadDoubtful(RangeRow[] rows, int first, Action<int> then)
+    {
+        var (doubtful, end) = (new List<int>(), first);
+        for (; end < rows.Length && doubtful.Count < MaxParallelReads && end - first < Room; end++)
+            if (IsDoubtful(rows[end])) doubtful.Add(end);
+
+        ParallelSteps.Run(doubtful.Count, (i, done) => Read(rows[doubtful[i]], result =>
+        {
+            rows[doubtful[i]] = rows[doubtful[i]] with { Record = result.Record };
+            done(result.Failure);
+        }), failure =>
+        {
+            if (failure is not null) Result = failure;
+            else Add(rows, first, firstUnread: end, then);
+        });
+    }
+
+    private void Read(RangeRow row, Action<CallResult> then)
+    {
+        if (row.Record.IsEmpty) this.ReadCommitted(row.Key, ConsistentOperation.Read, then);
+        else this.Interpret(row.Key, new CallResult(CallStatus.Done, row.Record), then);
+    }
+}

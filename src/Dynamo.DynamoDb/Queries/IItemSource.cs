@@ -1,0 +1,15 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A table or an index, as Query and Scan read it: whole items, lazily, to the end of the range.</summary>
+/// <remarks>
+/// An exclusive start has the key attributes of the table and the index, with the right types. A limit is the most
+/// items that the caller expects to take, which a source uses only to size its reads.
+/// </remarks>
+internal interface IItemSource
+{
+    /// <summary>Returns the items that match a key condition, in the order of their sort keys.</summary>
+    IAsyncEnumerable<Item> Query(KeySelection keys, bool isDescending, Item? exclusiveStart, int limit);
+
+    /// <summary>Returns the items of a segment, in an order that never changes.</summary>
+    IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit);
+}

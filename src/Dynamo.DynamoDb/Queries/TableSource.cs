@@ -1,0 +1,56 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Reads a table's own items for one call: a Query as a range read, and a Scan partition by partition.</summary>
+internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSource
+{
+    private long _count, _bytes;
+
+    public IAsyncEnumerable<Item> Query(KeySelection keys, bool isDescending, Item? exclusiveStart, int limit)
+    {
+        var (from, to) = keys.SortKeyRange();
+        // A null array would convert to an empty bound.
+        var range = new SortRange(from, to is null ? default(ReadOnlyMemory<byte>?) : to, isDescending);
+        if (exclusiveStart is not null) range = range.After(table.KeyOfItem(exclusiveStart).SortKey);
+        var request = new RangeReadRequest(table.KeyOfPartition(keys.Partition[0]), range, limit);
+        return Decode(
+            Pages.Range(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }));
+    }
+
+    public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
+    {
+        var ring = call.Node.Ring;
+        var (first, end) = segment.Partitions(ring.PartitionCount);
+        var from = new ScanCursor(new PartitionId(first));
+        if (exclusiveStart is not null)
+        {
+            var key = table.KeyOfItem(exclusiveStart);
+            segment.CheckStart(key, ring.PartitionCount);
+            from = new ScanCursor(ring.PartitionOf(key), key.Name.ToArray());
+        }
+
+        if (first == end) return AsyncEnumerable.Empty<Item>();
+        var request = new ScanRequest(table.Bucket, from, new PartitionId(end - 1), limit);
+        return Decode(
+            Pages.Scan(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }));
+    }
+
+    // A node's page ends a little before the caller's, because stored items are larger than DynamoDB counts them. The
+    // next request asks only for the rest. A caller that reads on beyond both limits gets pages of growing size.
+    private int NextLimit(int limit)
+    {
+        var bySize = _bytes == 0 ? limit : ((PageReader.MaxBytes - _bytes) * _count / _bytes) + 1;
+        var wanted = _count < limit && _bytes < PageReader.MaxBytes ? Math.Min(limit - _count, bySize) : _count;
+        return (int)Math.Min(wanted, RangeReadRequest.MaxLimit);
+    }
+
+    private async IAsyncEnumerable<Item> Decode(IAsyncEnumerable<KeyedValue> values)
+    {
+        await foreach (var value in values.ConfigureAwait(false))
+        {
+            var item = StoredItem.Of(value.Found).Item;
+            _count++;
+            _bytes += item.Size;
+            yield return item;
+        }
+    }
+}

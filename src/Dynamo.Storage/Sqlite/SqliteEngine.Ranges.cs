@@ -1,0 +1,26 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+// The scan behind range reads.
+public sealed partial class SqliteEngine
+{
+    // The records of the redo log are left to single reads, which mostly find them in the row cache.
+    List<(Key Key, StoredRecord? Stored)> IRowScanner.ScanBetween(
+        PartitionId partition, RowBounds bounds, int limit, int? valueBytes)
+    {
+        var range = KeyRange.Between(bounds);
+        var pending = PendingRecords(partition, range);
+        var logged = _memtable.Keys(partition, range, (long)limit + pending.Count)
+            .ConvertAll(static row => (row.Key, (StoredRecord?)null));
+        return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord?, (Key, StoredRecord?)>(
+            MergedPage.UnionByKey(logged, reader.RecordsIn(partition, range, corrupt, valueBytes, _cache)),
+            pending, limit, MergeOrNull));
+    }
+
+    private static bool MergeOrNull(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord?) result)
+    {
+        result = (key, latest?.Change is StoreChange.PutRecord put ? put.Stored : stored);
+        return latest?.Change is not StoreChange.RemoveRecord;
+    }
+}
