@@ -39,7 +39,6 @@ internal sealed class PageRequest
             _select, expressions.Projection, _index is not null, kinds == ExpressionKinds.KeyCondition);
 
         var target = await FindTarget().ConfigureAwait(false);
-        _call.Table = target.Table.Name;
         if (IsConsistent && target.Index is { IsLocal: false })
             throw ApiException.Validation("Consistent reads are not supported on global secondary indexes");
         selection.CheckAvailableIn(target);
