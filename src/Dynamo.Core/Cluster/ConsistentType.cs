@@ -70,5 +70,5 @@ internal sealed record ConsistentType(string Name, int NVal, NodeId Creator, ulo
 
     /// <summary>Reads the form written by <see cref="Write"/>. The caller must call <see cref="Validate"/>.</summary>
     public static ConsistentType Read(ref WireReader from) =>
-        new(from.Text(TypedBucket.MaxTypeBytes), from.Count(MaxNVal), from.Node(), from.Fixed64());
+        new(from.Text(TypedBucket.MaxSentTypeBytes), from.Count(MaxNVal), from.Node(), from.Fixed64());
 }

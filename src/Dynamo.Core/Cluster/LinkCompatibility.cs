@@ -87,6 +87,8 @@ internal static class LinkCompatibility
         var descriptions = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         foreach (var type in table.Types.Keys.Append(TypedBucket.Default).Where(type => IsTypeActive(table, type)))
             descriptions[TypePrefix + type] = Describe(table.PropertiesOf(TypedBucket.OfType(type)));
+        // The remote cluster is never sent this type, so it must not affect the digest.
+        descriptions.Remove(TypePrefix + TableType.Name);
         foreach (var bucket in table.Entries.Keys)
         {
             if (bucket == ClusterSettings.Bucket || TypedBucket.IsType(bucket) || TypedBucket.IsActivation(bucket)) continue;

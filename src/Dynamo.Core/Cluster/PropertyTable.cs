@@ -40,10 +40,11 @@ internal sealed class PropertyTable
         _hasUnreplicated ??= Entries.Values.Any(static entry => entry.Properties is { Replicate: false });
 
     /// <summary>The entries without the properties that a linked cluster ignores and may be too old to read.</summary>
-    /// <remarks>Sorted buckets are never replicated, and an earlier release cannot even read their names.</remarks>
+    /// <remarks>Sorted buckets and tables are never replicated, and an earlier release cannot read their names.</remarks>
     public ImmutableSortedDictionary<string, PropertyEntry> EntriesForLinkedCluster =>
-        field ??= Entries.Where(static pair => !SortedBucket.Is(pair.Key)).ToImmutableSortedDictionary(
-            static pair => pair.Key, static pair => pair.Value.ForLinkedCluster(), StringComparer.Ordinal);
+        field ??= Entries.Where(static pair => !SortedBucket.Is(pair.Key) && !TableType.Contains(pair.Key))
+            .ToImmutableSortedDictionary(
+                static pair => pair.Key, static pair => pair.Value.ForLinkedCluster(), StringComparer.Ordinal);
 
     public static PropertyTable Of(ImmutableSortedDictionary<string, PropertyEntry> entries)
     {

@@ -403,6 +403,7 @@ public sealed class Coordinator : INodeMachine
         if (TimeoutOf(request) is { } requested && (requested < TimeSpan.FromMilliseconds(1) || requested > TimeSpan.FromHours(1)))
             return new BadRequest("The timeout must be 1 millisecond to 1 hour.");
         if ((TransactionChecks.RejectMalformed(request, _settings) ?? BucketTypes.Reject(request, View)
+            ?? TableType.Reject(request)
             ?? TransactionChecks.RejectUnsupported(request, View) ?? ConsistentRequests.Reject(request, View)
             ?? FindRequest.Reject(request, View.Rings)
             ?? Expiry.Reject(request, View.Rings) ?? DataTypes.Reject(request, View, _settings)) is { } rejection)

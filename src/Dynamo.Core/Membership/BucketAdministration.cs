@@ -92,7 +92,8 @@ internal static class BucketAdministration
         return $"The bucket {TypedBucket.Show(request.Bucket)} has to be changed: {string.Join("; ", differences)}.";
     }
 
-    private static IEnumerable<string> Differences(BucketProperties current, BucketProperties requested) =>
+    /// <summary>Describes each property that differs in meaning.</summary>
+    public static IEnumerable<string> Differences(BucketProperties current, BucketProperties requested) =>
         Describe(current).Zip(Describe(requested))
             .Where(static pair => pair.First != pair.Second)
             .Select(static pair => $"{pair.First.Name} is {pair.First.Value}, not {pair.Second.Value}");

@@ -9,7 +9,8 @@ internal static class PropertyChange
     /// <summary>Returns why the properties (null for a reset) cannot be set, or null if they can.</summary>
     public static DynamoError? Reject(
         string bucket, BucketProperties? properties, RingState rings, PropertyTable known) =>
-        (properties?.Ttl is null ? null : Expiry.CheckSupported(rings))
+        CheckTableType(bucket, properties, rings)
+            ?? (properties?.Ttl is null ? null : Expiry.CheckSupported(rings))
             ?? CheckReplicate(bucket, properties, rings, known) ?? ClusterSettings.Reject(bucket, rings)
             ?? CheckRw(properties, rings) ?? CheckWatch(properties, rings)
             ?? CheckConsistent(bucket, properties, rings) ?? CheckNewConsistent(bucket, properties, rings, known)
@@ -28,6 +29,20 @@ internal static class PropertyChange
         return properties.Consistent && properties.NVal == type.NVal ? null : new(ErrorCode.ConsistencyConflict,
             $"{type.Name} is a consistent bucket type with n_val {type.NVal}. Neither n_val nor consistent can be "
             + "changed, for the type or for a bucket: create another type.");
+    }
+
+    // A TTL would delete items, and table definitions with them. Only the changes that create the type are allowed.
+    private static DynamoError? CheckTableType(string bucket, BucketProperties? properties, RingState rings)
+    {
+        if (!TableType.Contains(bucket)) return null;
+        var isCreation = TypedBucket.IsActivation(bucket) || (TypedBucket.IsType(bucket) && properties is not null
+            && !BucketAdministration.Differences(TableType.Properties, properties).Any());
+        return isCreation
+            ? rings.RequireLevel(
+                TableType.Level, "Tables cannot be created until every member runs a version that supports them")
+            : new(ErrorCode.ConsistencyConflict,
+                "This bucket type holds the tables of the DynamoDB API. It has consistent=true and otherwise the "
+                + "default properties, which cannot be changed. To expire items, call UpdateTimeToLive.");
     }
 
     private static DynamoError? CheckNewConsistent(

@@ -236,7 +236,7 @@ public static partial class WireCodec
         MessageTag.PageMatch => new PageMatch(Id(ref from), GroupReport.Read(ref from)),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
-        MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxTypeBytes), from.Count(Ballot.MaxEpoch)),
+        MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxSentTypeBytes), from.Count(Ballot.MaxEpoch)),
         MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),
         MessageTag.GroupSurveyReply =>
             new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),
@@ -282,7 +282,8 @@ public static partial class WireCodec
         Partition(to, group.Partition);
     }
 
-    private static GroupId Group(ref WireReader from) => new(from.Text(TypedBucket.MaxTypeBytes), Partition(ref from));
+    private static GroupId Group(ref WireReader from) =>
+        new(from.Text(TypedBucket.MaxSentTypeBytes), Partition(ref from));
 
     private static void Tombstones(WireWriter to, GroupId group, int epoch, ImmutableArray<Tombstone> tombstones)
     {

@@ -6,6 +6,9 @@ public abstract record ClientRequest
     private protected ClientRequest()
     {
     }
+
+    /// <summary>Whether the request may write to the <see cref="TableType"/>. It is never serialized.</summary>
+    internal bool MayWriteTables { get; init; }
 }
 
 /// <summary>A request to read a key.</summary>

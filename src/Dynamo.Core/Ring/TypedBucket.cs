@@ -12,6 +12,7 @@ namespace Dynamo.Core;
 ///   FF kv FF FD carts        ~kv~^carts             a sorted bucket of the type kv; ^ is an unpaired U+DFFD
 ///   FF kv FF                 ~kv~                   the type itself, for its properties and bucket listing
 ///   FF kv FF FF              ~kv~~                  the type's activation marker
+///   FF FC FF                 ~dynamodb-tables...~   the type of the DynamoDB API's tables
 /// </code>
 /// Valid UTF-8 has no byte FF and valid UTF-16 no unpaired surrogate, so bucket validation rejects such names in user
 /// input. Typed names sort after all untyped ones. See docs/design/bucket-types.md.
@@ -24,7 +25,15 @@ public static partial class TypedBucket
     /// <summary>The longest name of a type, in UTF-8 bytes.</summary>
     public const int MaxTypeBytes = 64;
 
+    /// <summary>The name of the type that holds the tables of the DynamoDB API.</summary>
+    /// <remarks>It exceeds <see cref="MaxTypeBytes"/>, so no other type has it. Keys store it as one byte.</remarks>
+    internal const string TableTypeName = "dynamodb-tables.written-only-through-the-dynamodb-api-of-this-cluster";
+
+    /// <summary>The longest name of a type in a message, which is that of <see cref="TableTypeName"/>.</summary>
+    internal const int MaxSentTypeBytes = 69;
+
     internal const byte MarkByte = 0xFF;
+    private const byte TableTypeByte = 0xFC;
     private const char Mark = '\uDFFF';
 
     /// <summary>Validates the name of a bucket type.</summary>
@@ -34,7 +43,7 @@ public static partial class TypedBucket
             return DynamoError.Invalid($"The type is empty; a bucket type has 1 to {MaxTypeBytes} bytes.");
         var utf8 = Encoding.UTF8.GetBytes(type);
         if (Encoding.UTF8.GetString(utf8) != type) return DynamoError.Invalid("The type is not valid UTF-8 text.");
-        return utf8.Length <= MaxTypeBytes ? null
+        return utf8.Length <= MaxTypeBytes || type == TableTypeName ? null
             : new(ErrorCode.LimitExceeded, $"The type has {utf8.Length} bytes; at most {MaxTypeBytes} are allowed.");
     }
 
@@ -114,6 +123,8 @@ public static partial class TypedBucket
         var rest = name.AsSpan(type.Length + 2);
         if (rest is [SortedBucket.Mark, ..])
             return [.. Utf8(TypePart(name).ToString()), SortedBucket.MarkByte, .. Encoding.UTF8.GetBytes(rest[1..].ToString())];
+        if (type is TableTypeName)
+            return [MarkByte, TableTypeByte, MarkByte, .. rest is [Mark] ? [MarkByte] : Utf8(rest.ToString())];
         var restBytes = rest is [Mark] ? 1 : Encoding.UTF8.GetByteCount(rest);
         var bytes = new byte[2 + Encoding.UTF8.GetByteCount(type) + restBytes];
         bytes.AsSpan().Fill(MarkByte);
@@ -135,8 +146,8 @@ public static partial class TypedBucket
             return null;
         var type = utf8.Slice(1, length);
         var rest = utf8[(length + 2)..];
-        if (!Utf8Encoding.IsValid(type)) return null;
-        var name = OfType(Encoding.UTF8.GetString(type));
+        if (type is not [TableTypeByte] && !Utf8Encoding.IsValid(type)) return null;
+        var name = OfType(type is [TableTypeByte] ? TableTypeName : Encoding.UTF8.GetString(type));
         if (rest is [MarkByte]) return name + Mark;
         if (rest is [SortedBucket.MarkByte, ..])
             return Utf8Encoding.IsValid(rest[1..]) ? name + SortedBucket.Mark + Encoding.UTF8.GetString(rest[1..]) : null;

@@ -1,0 +1,103 @@
+using System.Buffers.Text;
+using System.Collections.Concurrent;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+// The deletion of a table. Each step is idempotent, and any node can take the next one.
+//
+//   active --DeleteTable--> deleting --caches have expired--> id listed for purging --> definition removed
+internal sealed partial class Catalog
+{
+    // The ids of the tables whose deletion is being completed in the background.
+    private readonly ConcurrentDictionary<string, bool> _finishing = new(StringComparer.Ordinal);
+
+    /// <summary>Deletes a table, and returns its last definition once no node serves it any longer.</summary>
+    public async Task<TableDefinition> Delete(string name)
+    {
+        var table = await TryUpdate(name, static table => table.IsDeletionProtected
+            ? throw ApiException.Validation(
+                "Resource cannot be deleted as it is currently protected against deletion. "
+                + "Disable deletion protection first.")
+            : table with { IsDeleting = true }).ConfigureAwait(false) ?? throw TableNotFound(name);
+        await TryFinishDeletion(table).ConfigureAwait(false);
+        return table;
+    }
+
+    /// <summary>Returns the deleted tables whose items may be purged.</summary>
+    /// <remarks>It leaves out an id that has a definition, because a copy from a backup can bring a table back.</remarks>
+    public async Task<IReadOnlyList<DeletedTable>> ListDeleted()
+    {
+        var rows = await ReadRange(TableType.DeletedKey(""), SortRange.All, int.MaxValue).ConfigureAwait(false);
+        if (rows.Count == 0) return [];
+        var defined = (await List().ConfigureAwait(false)).Select(static table => table.Id).ToHashSet();
+        return [.. rows.Select(DeletedTable.Of).Where(table => !defined.Contains(table.Id))];
+    }
+
+    /// <summary>Takes a table off the list of deleted ones, once its items have been purged.</summary>
+    public Task ForgetDeleted(string id) => Overwrite(TableType.DeletedKey(id), null);
+
+    // The name stays taken until every cache has expired. Otherwise a node could acknowledge a write to a new table
+    // with this name, and store it in the bucket of the old one.
+    private async Task FinishDeletion(TableDefinition table)
+    {
+        await Settle().ConfigureAwait(false);
+        var key = TableType.CatalogKey(table.Name);
+        while (await ReadEntry(table.Name).ConfigureAwait(false) is { Table.IsDeleting: true } entry
+            && entry.Table.Id == table.Id)
+        {
+            // The id is listed first, so that a crash between the two writes cannot leave the items behind.
+            await Overwrite(TableType.DeletedKey(table.Id), DeletedTable.Encode(_clock.GetUtcNow())).ConfigureAwait(false);
+            if (await TryWrite(key, entry.Found, null).ConfigureAwait(false)) return;
+        }
+    }
+
+    private async Task TryFinishDeletion(TableDefinition table)
+    {
+        var isFirst = _finishing.TryAdd(table.Id, true);
+        try
+        {
+            await FinishDeletion(table).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            // The table remains DELETING, and the next read of its definition on any node tries again.
+        }
+        finally
+        {
+            if (isFirst) _finishing.TryRemove(table.Id, out _);
+        }
+    }
+
+    private void FinishDeletionInBackground(TableDefinition table)
+    {
+        if (!_finishing.ContainsKey(table.Id)) _ = TryFinishDeletion(table);
+    }
+
+    private async Task Overwrite(Key key, Value? value)
+    {
+        var request = new ConsistentWriteRequest(key, value, WriteCondition.None, PutOptions.None)
+        {
+            MayWriteTables = true,
+        };
+        if (await _node.Execute(request).ConfigureAwait(false) is not Stored and var failure)
+            throw ApiException.From(failure);
+    }
+}
+
+/// <summary>A deleted table whose items may still be stored.</summary>
+/// <param name="Id">The table's <see cref="TableDefinition.Id"/>.</param>
+/// <param name="DeletedAt">The time of the deletion, stored as seconds since the Unix epoch.</param>
+internal sealed record DeletedTable(string Id, DateTimeOffset DeletedAt)
+{
+    /// <inheritdoc cref="TableDefinition.Bucket"/>
+    public string Bucket => TableType.BucketOf(Id);
+
+    public static Value Encode(DateTimeOffset deletedAt) =>
+        new() { Body = Encoding.ASCII.GetBytes($"{deletedAt.ToUnixTimeSeconds()}"), ContentType = "text/plain" };
+
+    public static DeletedTable Of(KeyedValue row) => new(
+        Encoding.UTF8.GetString(row.Key.SortKey),
+        DateTimeOffset.FromUnixTimeSeconds(
+            Utf8Parser.TryParse(row.Found.Siblings[0].Value!.Body.Span, out uint seconds, out _) ? seconds : 0));
+}

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A table's entry in the <see cref="Catalog"/>.</summary>
+/// <param name="Name">The table's name.</param>
+/// <param name="Id">A random id that names the table's bucket, so that a recreated table starts empty.</param>
+/// <param name="PartitionKey">The partition key attribute.</param>
+/// <param name="SortKey">The sort key attribute, or null if the table has none.</param>
+internal sealed partial record TableDefinition(string Name, string Id, KeyAttribute PartitionKey, KeyAttribute? SortKey)
+{
+    /// <summary>The account in every ARN. It is the placeholder that the AWS documentation uses.</summary>
+    public const string Account = "123456789012";
+
+    /// <summary>The table's id. It cannot change, because <see cref="Bucket"/> is derived from it.</summary>
+    public string Id { get; } = Id;
+
+    /// <summary>The encoded name of the sorted bucket that holds the items.</summary>
+    public string Bucket { get; } = TableType.BucketOf(Id);
+
+    /// <summary>The partition key attribute, followed by the sort key attribute if there is one.</summary>
+    public ImmutableArray<KeyAttribute> Keys { get; } = SortKey is { } sort ? [PartitionKey, sort] : [PartitionKey];
+
+    /// <summary>The local and global secondary indexes, including those that are being backfilled.</summary>
+    public ImmutableArray<IndexDefinition> Indexes { get; init; } = [];
+
+    /// <summary>The TTL setting, or null if TTL is disabled.</summary>
+    public TimeToLiveDefinition? TimeToLive { get; init; }
+
+    /// <summary>A number that grows whenever an index is added or removed, or TTL is enabled or disabled.</summary>
+    public int SchemaVersion { get; init; } = 1;
+
+    /// <summary>The highest id that an index or a TTL setting of this table has ever had.</summary>
+    public int LastIndexId { get; init; }
+
+    /// <summary>Whether the table has been deleted, and remains only until every cached definition has expired.</summary>
+    public bool IsDeleting { get; init; }
+
+    public bool IsDeletionProtected { get; init; }
+
+    public DateTimeOffset CreatedAt { get; init; } = DateTimeOffset.UnixEpoch;
+
+    /// <summary>The region that the CreateTable request was signed for. It appears only in ARNs.</summary>
+    public string Region { get; init; } = "us-east-1";
+
+    public ImmutableSortedDictionary<string, string> Tags { get; init; } =
+        ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
+    public TableSettings Settings { get; init; } = new();
+
+    public string Arn => $"arn:aws:dynamodb:{Region}:{Account}:table/{Name}";
+
+    /// <summary>The protocol's <c>TableStatus</c>.</summary>
+    public string Status => IsDeleting ? "DELETING" : "ACTIVE";
+
+    /// <summary>The key attributes of the table and its indexes, by name.</summary>
+    public IEnumerable<KeyAttribute> Attributes => Keys.Concat(Indexes.SelectMany(static index => index.Keys))
+        .Distinct().OrderBy(static attribute => attribute.Name, StringComparer.Ordinal);
+
+    public IndexDefinition? FindIndex(string name) => Indexes.FirstOrDefault(index => index.Name == name);
+
+    /// <summary>Returns the definition with the same index, identified by its id, in another state.</summary>
+    public TableDefinition WithChanged(IndexDefinition changed) =>
+        this with { Indexes = [.. Indexes.Select(index => index.Id == changed.Id ? changed : index)] };
+}
+
+/// <summary>A local or global secondary index.</summary>
+/// <param name="Name">The index's name.</param>
+/// <param name="Id">The prefix of its terms. It is never reused, so a recreated index has no stale terms.</param>
+/// <param name="IsLocal">Whether it is a local secondary index.</param>
+/// <param name="PartitionKeys">Its one to four partition key attributes.</param>
+/// <param name="SortKeys">Its zero to four sort key attributes.</param>
+internal sealed record IndexDefinition(
+    string Name, int Id, bool IsLocal,
+    ImmutableArray<KeyAttribute> PartitionKeys, ImmutableArray<KeyAttribute> SortKeys)
+{
+    public ProjectionType Projection { get; init; }
+
+    /// <summary>The attributes of a <see cref="ProjectionType.Include"/> projection, otherwise none.</summary>
+    public ImmutableArray<string> NonKeyAttributes { get; init; } = [];
+
+    /// <summary>Whether some items may still lack the index's terms. Writes maintain it, but it cannot be read.</summary>
+    public bool IsBackfilling { get; init; }
+
+    public Throughput Throughput { get; init; } = new();
+
+    /// <summary>The partition key attributes, followed by the sort key attributes.</summary>
+    public IEnumerable<KeyAttribute> Keys => PartitionKeys.Concat(SortKeys);
+
+    /// <summary>The protocol's <c>IndexStatus</c>.</summary>
+    public string Status => IsBackfilling ? "CREATING" : "ACTIVE";
+}
+
+/// <summary>The attributes that a read of an index returns. The numbers are stored.</summary>
+internal enum ProjectionType
+{
+    All = 0,
+    KeysOnly = 1,
+    Include = 2,
+}
+
+/// <summary>A table's TTL setting.</summary>
+/// <param name="Attribute">The attribute that holds an item's expiry, in seconds since the Unix epoch.</param>
+/// <param name="IndexId">The id of the hidden index on that attribute; see <see cref="IndexDefinition.Id"/>.</param>
+internal sealed record TimeToLiveDefinition(string Attribute, int IndexId);

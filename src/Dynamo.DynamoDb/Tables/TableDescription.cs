@@ -1,0 +1,118 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Writes the protocol's <c>TableDescription</c> of a table.</summary>
+/// <param name="json">The response.</param>
+/// <param name="table">The table.</param>
+/// <param name="statistics">The table's counts and sizes, or null to report zeros.</param>
+internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition table, TableStatistics? statistics)
+{
+    // DynamoDB's defaults for an on-demand table.
+    private const long WarmReadUnits = 12_000, WarmWriteUnits = 4_000;
+
+    /// <summary>An index that has just been removed from the table, to report as <c>DELETING</c>.</summary>
+    public IndexDefinition? DeletedIndex { get; init; }
+
+    /// <summary>Writes the description as a member of the response.</summary>
+    public void Write(string member)
+    {
+        json.WriteStartObject(member);
+        json.WriteString("TableName", table.Name);
+        json.WriteString("TableId", table.Id);
+        json.WriteString("TableArn", table.Arn);
+        json.WriteString("TableStatus", table.Status);
+        json.WriteNumber("CreationDateTime", table.CreatedAt.ToUnixTimeMilliseconds() / 1000m);
+        json.WriteBoolean("DeletionProtectionEnabled", table.IsDeletionProtected);
+        json.WriteNumber("ItemCount", statistics?.ItemCount ?? 0);
+        json.WriteNumber("TableSizeBytes", statistics?.SizeBytes ?? 0);
+        json.WriteObjects("AttributeDefinitions", table.Attributes, attribute =>
+        {
+            json.WriteString("AttributeName", attribute.Name);
+            json.WriteString("AttributeType", attribute.Type.ToString());
+        });
+        WriteKeySchema(table.Keys, partitionCount: 1);
+        WriteSettings(table.Settings);
+        var indexes = DeletedIndex is null ? table.Indexes : table.Indexes.Add(DeletedIndex);
+        foreach (var kind in indexes.GroupBy(static index => index.IsLocal))
+            json.WriteObjects(kind.Key ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes", kind, WriteIndex);
+        json.WriteEndObject();
+    }
+
+    private void WriteSettings(TableSettings settings)
+    {
+        WriteThroughput(settings.Throughput, "ACTIVE");
+        WriteSummary("BillingModeSummary", "BillingMode", settings.IsOnDemand ? "PAY_PER_REQUEST" : "PROVISIONED");
+        if (settings.TableClass is { } tableClass) WriteSummary("TableClassSummary", "TableClass", tableClass);
+        if (settings.KmsKey is not { } key) return;
+        json.WriteStartObject("SSEDescription");
+        json.WriteString("Status", "ENABLED");
+        json.WriteString("SSEType", "KMS");
+        json.WriteString("KMSMasterKeyArn", key.StartsWith("arn:", StringComparison.Ordinal) ? key : KmsArnOf(key));
+        json.WriteEndObject();
+    }
+
+    private string KmsArnOf(string key) => $"arn:aws:kms:{table.Region}:{TableDefinition.Account}:"
+        + (key.StartsWith("alias/", StringComparison.Ordinal) ? key : $"key/{key}");
+
+    private void WriteSummary(string member, string name, string value)
+    {
+        json.WriteStartObject(member);
+        json.WriteString(name, value);
+        json.WriteEndObject();
+    }
+
+    private void WriteIndex(IndexDefinition index)
+    {
+        var (itemCount, sizeBytes) = statistics?.Of(index) ?? default;
+        json.WriteString("IndexName", index.Name);
+        json.WriteString("IndexArn", $"{table.Arn}/index/{index.Name}");
+        json.WriteNumber("ItemCount", itemCount);
+        json.WriteNumber("IndexSizeBytes", sizeBytes);
+        WriteKeySchema(index.Keys, index.PartitionKeys.Length);
+        json.WriteStartObject("Projection");
+        json.WriteString("ProjectionType", index.Projection switch
+        {
+            ProjectionType.All => "ALL",
+            ProjectionType.KeysOnly => "KEYS_ONLY",
+            _ => "INCLUDE",
+        });
+        if (!index.NonKeyAttributes.IsEmpty) json.WriteStrings("NonKeyAttributes", index.NonKeyAttributes);
+        json.WriteEndObject();
+        if (index.IsLocal) return;
+        var status = table.IsDeleting || index.Id == DeletedIndex?.Id ? "DELETING" : index.Status;
+        json.WriteString("IndexStatus", status);
+        if (index.IsBackfilling) json.WriteBoolean("Backfilling", true);
+        WriteThroughput(index.Throughput, status);
+    }
+
+    private void WriteKeySchema(IEnumerable<KeyAttribute> keys, int partitionCount) =>
+        json.WriteObjects("KeySchema", keys.Index(), key =>
+        {
+            json.WriteString("AttributeName", key.Item.Name);
+            json.WriteString("KeyType", key.Index < partitionCount ? "HASH" : "RANGE");
+        });
+
+    private void WriteThroughput(Throughput throughput, string status)
+    {
+        json.WriteStartObject("ProvisionedThroughput");
+        json.WriteNumber("ReadCapacityUnits", throughput.Provisioned?.Read ?? 0);
+        json.WriteNumber("WriteCapacityUnits", throughput.Provisioned?.Write ?? 0);
+        json.WriteNumber("NumberOfDecreasesToday", 0);
+        json.WriteEndObject();
+        if (throughput.Maximum is { Read: > 0 } or { Write: > 0 })
+        {
+            json.WriteStartObject("OnDemandThroughput");
+            if (throughput.Maximum.Read is > 0 and var read) json.WriteNumber("MaxReadRequestUnits", read);
+            if (throughput.Maximum.Write is > 0 and var write) json.WriteNumber("MaxWriteRequestUnits", write);
+            json.WriteEndObject();
+        }
+
+        // Terraform waits for this member to be ACTIVE, even if the table was created without it.
+        json.WriteStartObject("WarmThroughput");
+        json.WriteNumber("ReadUnitsPerSecond", throughput.Warm?.Read ?? throughput.Provisioned?.Read ?? WarmReadUnits);
+        json.WriteNumber("WriteUnitsPerSecond", throughput.Warm?.Write ?? throughput.Provisioned?.Write ?? WarmWriteUnits);
+        json.WriteString("Status", status);
+        json.WriteEndObject();
+    }
+}

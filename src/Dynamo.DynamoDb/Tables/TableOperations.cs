@@ -1,0 +1,100 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>CreateTable, DescribeTable, ListTables, UpdateTable and DeleteTable. None of them uses the cache.</summary>
+internal static class TableOperations
+{
+    private const int MaxListedTables = 100;
+    private static readonly TimeSpan TypeRetryInterval = TimeSpan.FromMilliseconds(100);
+
+    public static async Task CreateTable(ApiCall call)
+    {
+        var table = CreateTableRequest.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow(), Region = call.Region };
+        await CreateType(call).ConfigureAwait(false);
+        await call.Catalog.Create(table).ConfigureAwait(false);
+        call.Table = table.Name;
+        new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
+    }
+
+    public static async Task DescribeTable(ApiCall call)
+    {
+        var table = await call.Catalog.Describe(ReadName(call.Request)).ConfigureAwait(false);
+        call.Table = table.Name;
+        new TableDescription(call.Response, table, await ReadStatistics(call, table).ConfigureAwait(false)).Write("Table");
+    }
+
+    public static async Task ListTables(ApiCall call)
+    {
+        var after = call.Request.Name("ExclusiveStartTableName");
+        var limit = call.Request.Integer("Limit", 1, MaxListedTables) ?? MaxListedTables;
+        call.Request.ThrowIfInvalid();
+        // The extra table shows whether there is another page.
+        var tables = await call.Catalog.List(after, limit + 1).ConfigureAwait(false);
+        call.Response.WriteStrings("TableNames", tables.Take(limit).Select(static table => table.Name));
+        if (tables.Count > limit) call.Response.WriteString("LastEvaluatedTableName", tables[limit - 1].Name);
+    }
+
+    public static async Task UpdateTable(ApiCall call)
+    {
+        var request = new UpdateTableRequest(call.Request);
+        IndexDefinition? deleted = null;
+        var table = await call.Catalog.Update(request.TableName, current =>
+        {
+            deleted = current.Indexes.FirstOrDefault(index => index.Name == request.DeletedIndex);
+            return request.ApplyTo(current);
+        }).ConfigureAwait(false);
+        call.Table = table.Name;
+        if (request.ChangesIndexes)
+        {
+            call.Service.Sweeper.Wake();
+            // Once the caller has the response, every node checks items against the new set of indexes.
+            await call.Catalog.Settle().ConfigureAwait(false);
+        }
+
+        var statistics = await ReadStatistics(call, table).ConfigureAwait(false);
+        new TableDescription(call.Response, table, statistics) { DeletedIndex = deleted }.Write("TableDescription");
+    }
+
+    public static async Task DeleteTable(ApiCall call)
+    {
+        var table = await call.Catalog.Delete(ReadName(call.Request)).ConfigureAwait(false);
+        call.Table = table.Name;
+        var statistics = await ReadStatistics(call, table).ConfigureAwait(false);
+        call.Service.Sweeper.Wake();
+        new TableDescription(call.Response, table, statistics).Write("TableDescription");
+    }
+
+    /// <summary>Reads the required <c>TableName</c>, whose absence has a message of its own in these operations.</summary>
+    public static string ReadName(RequestReader request) => request.Has("TableName")
+        ? request.TableName()
+        : throw ApiException.Validation("The parameter 'TableName' is required but was not present in the request");
+
+    /// <summary>Returns a table's counts and sizes, or null if they cannot be read.</summary>
+    /// <remarks>They are estimates in another partition, whose failure must not fail a change that has been made.</remarks>
+    public static async Task<TableStatistics?> ReadStatistics(ApiCall call, TableDefinition table)
+    {
+        try
+        {
+            return await TableStatistics.Read(call.Node, table).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            return null;
+        }
+    }
+
+    // A cluster that has just started may still be agreeing on its protocol level.
+    private static async Task CreateType(ApiCall call)
+    {
+        while (await call.Catalog.TryCreateType().ConfigureAwait(false) is { } failure)
+        {
+            if (failure is not NotReady || call.IsExpired)
+            {
+                var error = ApiException.From(failure);
+                throw new ApiException(
+                    error.Code, $"The first table needs a consistent bucket type. {error.Message}", error.Status);
+            }
+
+            await Task.Delay(TypeRetryInterval, call.Time).ConfigureAwait(false);
+        }
+    }
+}

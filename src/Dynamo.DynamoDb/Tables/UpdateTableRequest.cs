@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>An UpdateTable request, as a function from one definition to the next.</summary>
+internal sealed class UpdateTableRequest
+{
+    private readonly ImmutableArray<KeyAttribute> _definitions;
+    private readonly SettingsRequest _settings;
+    private readonly bool? _isDeletionProtected;
+    private readonly List<IndexRequest> _created = [];
+    private readonly List<(string Name, Throughput Throughput)> _updated = [];
+    private readonly List<string> _deleted = [];
+
+    /// <summary>Reads a request, and makes the checks that need no definition.</summary>
+    public UpdateTableRequest(RequestReader request)
+    {
+        TableName = TableOperations.ReadName(request);
+        _definitions = KeySchema.ReadDefinitions(request.Structures("AttributeDefinitions") ?? []);
+        _settings = SettingsRequest.Read(request);
+        _isDeletionProtected = request.Boolean("DeletionProtectionEnabled");
+        var updates = request.Structures("GlobalSecondaryIndexUpdates") ?? [];
+        foreach (var update in updates) ReadIndexUpdate(update);
+        UnsupportedParameters.Check(request);
+
+        KeySchema.CheckDistinct(_definitions);
+        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null && !request.Has("StreamSpecification"))
+            throw ApiException.Validation(
+                "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates "
+                + "or SSESpecification or ReplicaUpdates is required");
+        if (updates.Any(static update => !update.Has("Create") && !update.Has("Update") && !update.Has("Delete")))
+            throw ApiException.InvalidParameter(
+                "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, "
+                + "GlobalSecondaryIndexUpdate.Delete must not be null");
+        var names = _created.Select(static index => index.Name).Concat(_updated.Select(static index => index.Name));
+        if (names.Concat(_deleted).CountBy(static name => name).FirstOrDefault(static n => n.Value > 1).Key is { } twice)
+            throw ApiException.InvalidParameter(
+                $"Only one global secondary index update per index is allowed simultaneously. Index: {twice}");
+        if (_created.Count + _deleted.Count > 1)
+            throw ApiException.LimitExceeded(
+                "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table");
+    }
+
+    public string TableName { get; }
+
+    /// <summary>The name of the index that the request deletes, or null.</summary>
+    public string? DeletedIndex => _deleted.FirstOrDefault();
+
+    /// <summary>Whether the request creates or deletes an index.</summary>
+    public bool ChangesIndexes => _created.Count + _deleted.Count > 0;
+
+    /// <summary>Validates the request against a definition, and returns the changed one.</summary>
+    public TableDefinition ApplyTo(TableDefinition table)
+    {
+        var changed = table with
+        {
+            Settings = table.Settings.Apply(_settings),
+            IsDeletionProtected = _isDeletionProtected ?? table.IsDeletionProtected,
+            SchemaVersion = table.SchemaVersion + (ChangesIndexes ? 1 : 0),
+        };
+        CheckThroughputChanges(table, changed);
+        foreach (var name in _updated.Select(static index => index.Name).Concat(_deleted))
+            if (table.FindIndex(name) is not { IsLocal: false })
+                throw ApiException.ResourceNotFound(
+                    $"Requested resource not found: Index {name} for table {table.Name}");
+        var remaining = table.Indexes.Where(index => index.Name != DeletedIndex);
+        changed = changed with { Indexes = [.. remaining.Select(index => Update(index, changed.Settings))] };
+        return _created is [var created] ? Add(created, changed) : changed;
+    }
+
+    private void ReadIndexUpdate(RequestReader update)
+    {
+        if (update.Structure("Create") is { } create) _created.Add(IndexRequest.Read(create, isLocal: false));
+        if (update.Structure("Update") is { } set) _updated.Add((set.RequiredName("IndexName"), Throughput.Read(set)));
+        if (update.Structure("Delete") is { } delete) _deleted.Add(delete.RequiredName("IndexName"));
+    }
+
+    // Like DynamoDB, this rejects a request whose only purpose is to set the throughput that the table already has.
+    private void CheckThroughputChanges(TableDefinition table, TableDefinition changed)
+    {
+        if (_settings.Throughput.Provisioned is not { } units || changed.Settings != table.Settings
+            || changed.IsDeletionProtected != table.IsDeletionProtected || ChangesIndexes || _updated.Count > 0) return;
+        throw ApiException.Validation(
+            "The provisioned throughput for the table will not change. The requested value equals the current value. "
+            + $"Current ReadCapacityUnits provisioned for the table: {units.Read}. "
+            + $"Requested ReadCapacityUnits: {units.Read}. "
+            + $"Current WriteCapacityUnits provisioned for the table: {units.Write}. "
+            + $"Requested WriteCapacityUnits: {units.Write}. "
+            + "Refer to the Amazon DynamoDB Developer Guide for current limits and how to request higher limits.");
+    }
+
+    // A change of the billing mode also affects the indexes that the request does not name.
+    private IndexDefinition Update(IndexDefinition index, TableSettings settings)
+    {
+        if (index.IsLocal) return index;
+        var requested = _updated.Find(update => update.Name == index.Name).Throughput ?? new Throughput();
+        return index with
+        {
+            Throughput = IndexRequest.ApplyThroughput(index.Name, index.Throughput, requested, settings.IsOnDemand),
+        };
+    }
+
+    private TableDefinition Add(IndexRequest index, TableDefinition table)
+    {
+        if (table.FindIndex(index.Name) is not null)
+            throw ApiException.Validation("Attempting to create an index which already exists");
+        // An attribute has one type in all key schemas, or no item could have it.
+        foreach (var existing in table.Attributes)
+            if (_definitions.Any(defined => defined.Name == existing.Name && defined.Type != existing.Type))
+                throw ApiException.InvalidParameter(
+                    $"Cannot change the type of the key attribute {existing.Name}, which is {existing.Type}");
+        return index.AddTo(table, [.. _definitions.Union(table.Attributes)], needsBackfill: true);
+    }
+}
