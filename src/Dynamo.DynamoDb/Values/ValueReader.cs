@@ -10,7 +10,7 @@ internal static class ValueReader
     /// <summary>Reads a value at a nesting level, which is 1 for a top-level attribute.</summary>
     public static AttributeValue ReadValue(JsonElement json, int level)
     {
-        if (level > AttributeValue.MaxLevels) throw ValueErrors.TooDeep();
+        if (level > AttributeValue.MaxLevels) throw TooDeep();
         if (json.ValueKind == JsonValueKind.Null) throw NoType();
         AttributeValue? value = null;
         foreach (var member in JsonInput.Members(json))
@@ -49,10 +49,14 @@ internal static class ValueReader
     /// <summary>Checks the length in bytes of an attribute name.</summary>
     public static void CheckName(int length)
     {
-        if (length == 0) throw ValueErrors.Invalid("Empty attribute name");
+        if (length == 0) throw ApiException.InvalidParameter("Empty attribute name");
         if (length > MaxNameBytes)
-            throw ValueErrors.Invalid("Attribute name is too large, must be less than 65536 bytes");
+            throw ApiException.InvalidParameter("Attribute name is too large, must be less than 65536 bytes");
     }
+
+    public static ApiException TooDeep() => ApiException.Validation(
+        "Nesting Levels have exceeded supported limits: "
+        + "Attributes in the item have nested levels beyond supported limit");
 
     private static AttributeValue ReadContents(AttributeType type, JsonElement json, int level) => type switch
     {
@@ -62,7 +66,7 @@ internal static class ValueReader
         AttributeType.BOOL => AttributeValue.Of(JsonInput.Boolean(json)),
         AttributeType.NULL => JsonInput.Boolean(json)
             ? AttributeValue.Null
-            : throw ValueErrors.Invalid("Null attribute value types must have the value of true"),
+            : throw ApiException.InvalidParameter("Null attribute value types must have the value of true"),
         AttributeType.L => ReadList(json, level),
         AttributeType.M => ReadMap(json, level),
         _ => ReadSet(type, json),
@@ -94,7 +98,7 @@ internal static class ValueReader
         "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes");
 
     // The grammar and spacing of these messages are DynamoDB's.
-    private static ApiException EmptySet(AttributeType type) => ValueErrors.Invalid(type switch
+    private static ApiException EmptySet(AttributeType type) => ApiException.InvalidParameter(type switch
     {
         AttributeType.SS => "An string set  may not be empty",
         AttributeType.NS => "An number set  may not be empty",
@@ -106,17 +110,6 @@ internal static class ValueReader
         if (type == AttributeType.NS) return ApiException.Validation("Input collection contains duplicates");
         var elements = string.Join(", ", json.EnumerateArray().Select(JsonInput.Text));
         var suffix = type == AttributeType.BS ? "of type BS" : "";
-        return ValueErrors.Invalid($"Input collection [{elements}]{suffix} contains duplicates.");
+        return ApiException.InvalidParameter($"Input collection [{elements}]{suffix} contains duplicates.");
     }
-}
-
-/// <summary>Validation errors that values and expressions share.</summary>
-internal static class ValueErrors
-{
-    public static ApiException Invalid(string reason) =>
-        ApiException.Validation("One or more parameter values were invalid: " + reason);
-
-    public static ApiException TooDeep() => ApiException.Validation(
-        "Nesting Levels have exceeded supported limits: "
-        + "Attributes in the item have nested levels beyond supported limit");
 }

@@ -1,0 +1,154 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A condition or filter. Evaluation never fails: a missing value or a type mismatch does not match.</summary>
+internal abstract class Condition : ExpressionNode
+{
+    /// <summary>Gets the top-level attributes that the condition reads, possibly with repetitions.</summary>
+    public abstract IEnumerable<string> Attributes { get; }
+
+    /// <summary>Evaluates the condition. An item that does not exist is passed as null, and has no attributes.</summary>
+    public abstract bool Matches(Item? item);
+}
+
+/// <summary>Conditions joined by AND or by OR.</summary>
+internal sealed class Junction(ImmutableArray<Condition> parts, bool isOr) : Condition
+{
+    public ImmutableArray<Condition> Parts => parts;
+
+    public bool IsOr => isOr;
+
+    public override IEnumerable<string> Attributes => parts.SelectMany(static part => part.Attributes);
+
+    public override bool Matches(Item? item)
+    {
+        foreach (var part in parts)
+        {
+            if (part.Matches(item) == isOr) return isOr;
+        }
+
+        return !isOr;
+    }
+}
+
+/// <summary>The operator NOT.</summary>
+internal sealed class Negation(Condition condition) : Condition
+{
+    public override IEnumerable<string> Attributes => condition.Attributes;
+
+    public override bool Matches(Item? item) => !condition.Matches(item);
+}
+
+/// <summary>The comparisons and Boolean functions.</summary>
+internal enum PredicateKind
+{
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+    Between,
+    In,
+    BeginsWith,
+    Contains,
+    Exists,
+    NotExists,
+    HasType,
+}
+
+/// <summary>A comparison or a Boolean function, applied to operands.</summary>
+internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> operands) : Condition
+{
+    public PredicateKind Kind => kind;
+
+    public ImmutableArray<Operand> Operands => operands;
+
+    public bool IsFunction => kind is PredicateKind.BeginsWith or PredicateKind.Contains
+        or PredicateKind.Exists or PredicateKind.NotExists or PredicateKind.HasType;
+
+    /// <summary>Gets whether the matching values of an attribute are contiguous, as a key condition requires.</summary>
+    public bool IsRange => kind == PredicateKind.BeginsWith
+        || !(IsFunction || kind is PredicateKind.NotEqual or PredicateKind.In);
+
+    /// <summary>Gets the operator or function as an expression spells it.</summary>
+    public string Name => kind switch
+    {
+        PredicateKind.Equal => "=",
+        PredicateKind.NotEqual => "<>",
+        PredicateKind.Less => "<",
+        PredicateKind.LessOrEqual => "<=",
+        PredicateKind.Greater => ">",
+        PredicateKind.GreaterOrEqual => ">=",
+        PredicateKind.Between => "BETWEEN",
+        PredicateKind.In => "IN",
+        PredicateKind.BeginsWith => "begins_with",
+        PredicateKind.Contains => "contains",
+        PredicateKind.Exists => "attribute_exists",
+        PredicateKind.NotExists => "attribute_not_exists",
+        _ => "attribute_type",
+    };
+
+    public override IEnumerable<string> Attributes =>
+        operands.SelectMany(static operand => operand.Paths).Select(static path => path.Attribute);
+
+    public override bool Matches(Item? item)
+    {
+        item ??= Item.Empty;
+        if (operands[0].Evaluate(item) is not { } subject)
+            return kind is PredicateKind.NotExists or PredicateKind.NotEqual;
+        if (kind is PredicateKind.Exists or PredicateKind.NotExists) return kind == PredicateKind.Exists;
+        if (kind == PredicateKind.In) return IsIn(subject, item);
+        if (operands[1].Evaluate(item) is not { } other) return kind == PredicateKind.NotEqual;
+        return Holds(kind, subject, other, kind == PredicateKind.Between ? operands[2].Evaluate(item) : null);
+    }
+
+    /// <summary>Evaluates a predicate of two values, or BETWEEN, which alone uses <paramref name="upper"/>.</summary>
+    public static bool Holds(PredicateKind kind, AttributeValue subject, AttributeValue other, AttributeValue? upper) =>
+        kind switch
+        {
+            PredicateKind.Equal => subject == other,
+            PredicateKind.NotEqual => subject != other,
+            PredicateKind.Less => Compare(subject, other) < 0,
+            PredicateKind.LessOrEqual => Compare(subject, other) <= 0,
+            PredicateKind.Greater => Compare(subject, other) > 0,
+            PredicateKind.GreaterOrEqual => Compare(subject, other) >= 0,
+            PredicateKind.Between => Compare(subject, other) >= 0 && Compare(subject, upper) <= 0,
+            PredicateKind.BeginsWith => AreSequences(subject, other) && subject.Bytes.Span.StartsWith(other.Bytes.Span),
+            PredicateKind.Contains => Contains(subject, other),
+            PredicateKind.HasType => AttributeTypes.Named(other.Bytes.Span) == subject.Type,
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "The predicate does not take two values."),
+        };
+
+    // Null if the values have no order. Every comparison with null is false.
+    private static int? Compare(AttributeValue left, AttributeValue? right) =>
+        right is { } value && value.Type == left.Type && left.Type.IsOrdered()
+            ? AttributeValue.Compare(left, value)
+            : null;
+
+    private static bool AreSequences(AttributeValue left, AttributeValue right) =>
+        left.Type == right.Type && left.Type is AttributeType.S or AttributeType.B;
+
+    private static bool Contains(AttributeValue whole, AttributeValue part)
+    {
+        if (AreSequences(whole, part)) return whole.Bytes.Span.IndexOf(part.Bytes.Span) >= 0;
+        if (whole.Type != AttributeType.L && !whole.Type.IsSet()) return false;
+        foreach (var element in whole.Elements)
+        {
+            if (element == part) return true;
+        }
+
+        return false;
+    }
+
+    private bool IsIn(AttributeValue subject, Item item)
+    {
+        for (var i = 1; i < operands.Length; i++)
+        {
+            if (operands[i].Evaluate(item) == subject) return true;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A step of a document path: the name of a map's member, or an index in a list.</summary>
+internal readonly struct PathStep
+{
+    /// <summary>Orders names as a map stores them, and indexes numerically.</summary>
+    public static readonly Comparer<PathStep> Order = Comparer<PathStep>.Create(static (left, right) =>
+        left.Index != right.Index
+            ? left.Index.CompareTo(right.Index)
+            : left.Name.Span.SequenceCompareTo(right.Name.Span));
+
+    private PathStep(ReadOnlyMemory<byte> name, int index)
+    {
+        Name = name;
+        Index = index;
+    }
+
+    /// <summary>Gets the member's name in UTF-8. It is empty for an index.</summary>
+    public ReadOnlyMemory<byte> Name { get; }
+
+    /// <summary>Gets the index, or -1 for a member.</summary>
+    public int Index { get; }
+
+    public bool IsIndex => Index >= 0;
+
+    public static PathStep Member(ReadOnlyMemory<byte> name) => new(name, -1);
+
+    public static PathStep Member(string name) => Member(Encoding.UTF8.GetBytes(name));
+
+    public static PathStep Element(int index) => new(default, index);
+
+    public override string ToString() => IsIndex ? $"[{Index}]" : Encoding.UTF8.GetString(Name.Span);
+}
+
+/// <summary>A path to an attribute or a nested value, such as <c>orders[2].total</c>.</summary>
+internal sealed class DocumentPath(ImmutableArray<PathStep> steps) : Operand
+{
+    public ImmutableArray<PathStep> Steps => steps;
+
+    /// <summary>Gets the name of the top-level attribute.</summary>
+    public string Attribute => steps[0].ToString();
+
+    public override IEnumerable<DocumentPath> Paths => [this];
+
+    /// <summary>Creates the path of a top-level attribute, whose name is taken literally.</summary>
+    public static DocumentPath Of(string attribute) => new([PathStep.Member(attribute)]);
+
+    public override AttributeValue? Evaluate(Item item)
+    {
+        var value = item.Map;
+        foreach (var step in steps)
+        {
+            if ((step.IsIndex ? value.Element(step.Index) : value.Member(step.Name.Span)) is not { } next) return null;
+            value = next;
+        }
+
+        return value;
+    }
+
+    public bool IsSameAs(DocumentPath other) =>
+        steps.Length == other.Steps.Length
+        && steps.Zip(other.Steps).All(static pair => PathStep.Order.Compare(pair.First, pair.Second) == 0);
+
+    /// <summary>Returns the path as DynamoDB's error messages show it, such as <c>[orders, [2], total]</c>.</summary>
+    public override string ToString() => $"[{string.Join(", ", steps)}]";
+}

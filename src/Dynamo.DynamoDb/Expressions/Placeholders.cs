@@ -1,0 +1,108 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A request's ExpressionAttributeNames and ExpressionAttributeValues, and which of them were used.</summary>
+internal sealed class Placeholders
+{
+    public const string NamesParameter = "ExpressionAttributeNames";
+    public const string ValuesParameter = "ExpressionAttributeValues";
+
+    private const int MaxKeyLength = 255;
+    private const int MaxTotalBytes = 2 * 1024 * 1024;
+
+    private readonly Dictionary<string, byte[]> _names = [];
+    private readonly Dictionary<string, AttributeValue> _values = [];
+    private readonly HashSet<string> _used = [];
+    private int _totalBytes;
+
+    /// <summary>Reads and validates the two parameters, either of which may be absent.</summary>
+    public Placeholders(JsonElement? names, JsonElement? values)
+    {
+        foreach (var (key, json) in Entries(names, NamesParameter, TokenKind.Name))
+        {
+            var name = JsonInput.Utf8Text(json).ToArray();
+            if (name.Length == 0) throw InvalidValue(NamesParameter, "Empty attribute name", key);
+            ValueReader.CheckName(name.Length);
+            Count(NamesParameter, key.Length + name.Length);
+            _names[key] = name;
+        }
+
+        foreach (var (key, json) in Entries(values, ValuesParameter, TokenKind.Value))
+        {
+            var value = ReadValue(key, json);
+            Count(ValuesParameter, key.Length + value.Size);
+            _values[key] = value;
+        }
+    }
+
+    /// <summary>Returns the UTF-8 name for a placeholder such as <c>#n</c>, or null if it is not defined.</summary>
+    public byte[]? UseName(string key)
+    {
+        _used.Add(key);
+        return _names.GetValueOrDefault(key);
+    }
+
+    /// <summary>Returns the value for a placeholder such as <c>:v</c>, or null if it is not defined.</summary>
+    public AttributeValue? UseValue(string key)
+    {
+        _used.Add(key);
+        return _values.TryGetValue(key, out var value) ? value : null;
+    }
+
+    /// <summary>Rejects placeholders that no expression has used.</summary>
+    public void CheckAllUsed()
+    {
+        CheckUsed(NamesParameter, _names.Keys);
+        CheckUsed(ValuesParameter, _values.Keys);
+    }
+
+    private static List<(string Key, JsonElement Json)> Entries(JsonElement? map, string parameter, TokenKind kind)
+    {
+        var entries = new List<(string, JsonElement)>();
+        if (map is not { } json) return entries;
+        foreach (var member in JsonInput.Members(json))
+        {
+            var key = JsonInput.Name(member);
+            if (key.Length > MaxKeyLength)
+            {
+                throw ApiException.Validation($"{parameter} contains invalid key: The expression attribute map "
+                    + $"contains a key that is too long; size of key: {key.Length}");
+            }
+
+            if (!Lexer.IsToken(key, kind))
+                throw ApiException.Validation($"{parameter} contains invalid key: Syntax error; key: \"{key}\"");
+            entries.Add((key, member.Value));
+        }
+
+        return entries.Count > 0 ? entries : throw ApiException.Validation($"{parameter} must not be empty");
+    }
+
+    private static AttributeValue ReadValue(string key, JsonElement json)
+    {
+        try
+        {
+            return AttributeValue.Read(json);
+        }
+        catch (ApiException error) when (error.Code == "ValidationException")
+        {
+            throw InvalidValue(ValuesParameter, error.Message, key);
+        }
+    }
+
+    private static ApiException InvalidValue(string parameter, string reason, string key) =>
+        ApiException.Validation($"{parameter} contains invalid value: {reason} for key {key}");
+
+    private void Count(string parameter, int bytes)
+    {
+        _totalBytes += bytes;
+        if (_totalBytes > MaxTotalBytes) throw ApiException.Validation($"{parameter} exceeds max size");
+    }
+
+    private void CheckUsed(string parameter, IEnumerable<string> keys)
+    {
+        if (_used.IsSupersetOf(keys)) return;
+        var unused = string.Join(", ", keys.Except(_used));
+        throw ApiException.Validation($"Value provided in {parameter} unused in expressions: keys: {{{unused}}}");
+    }
+}

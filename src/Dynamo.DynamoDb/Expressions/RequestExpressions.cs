@@ -1,0 +1,166 @@
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The kinds of expressions that an operation accepts.</summary>
+[Flags]
+internal enum ExpressionKinds
+{
+    None = 0,
+    Condition = 1,
+    Update = 2,
+    Projection = 4,
+
+    /// <summary>A filter. Its legacy form is QueryFilter together with <see cref="KeyCondition"/>, else ScanFilter.</summary>
+    Filter = 8,
+
+    /// <summary>A key condition, which is then required.</summary>
+    KeyCondition = 16,
+
+    /// <summary>The operation has no legacy parameters, as in transactions.</summary>
+    NoLegacy = 32,
+}
+
+/// <summary>The expressions of a request, or their equivalents from its legacy parameters. Each may be null.</summary>
+internal sealed class RequestExpressions
+{
+    // In the order in which error messages list them.
+    private static readonly (ExpressionKinds Kind, string Name)[] Parameters =
+    [
+        (ExpressionKinds.Update, "UpdateExpression"),
+        (ExpressionKinds.Condition, "ConditionExpression"),
+        (ExpressionKinds.Projection, "ProjectionExpression"),
+        (ExpressionKinds.Filter, "FilterExpression"),
+        (ExpressionKinds.KeyCondition, "KeyConditionExpression"),
+    ];
+
+    private static readonly RequestExpressions Empty = new();
+
+    private bool _isFilterLegacy;
+
+    private RequestExpressions()
+    {
+    }
+
+    public Condition? Condition { get; private set; }
+
+    public Condition? Filter { get; private set; }
+
+    public Update? Update { get; private set; }
+
+    public Projection? Projection { get; private set; }
+
+    public KeyCondition? KeyCondition { get; private set; }
+
+    /// <summary>Reads and validates everything that does not depend on the table.</summary>
+    /// <param name="request">The JSON object that holds the parameters.</param>
+    /// <param name="kinds">The kinds that the operation accepts. The parameters of other kinds are ignored.</param>
+    /// <exception cref="ApiException">A parameter is invalid.</exception>
+    public static RequestExpressions Read(JsonElement request, ExpressionKinds kinds)
+    {
+        var given = Present(request, Accepted(kinds));
+        var legacy = Present(request, AcceptedLegacy(kinds));
+        var names = JsonInput.Member(request, Placeholders.NamesParameter);
+        var withValues = kinds & ~(ExpressionKinds.Projection | ExpressionKinds.NoLegacy);
+        var values = withValues == ExpressionKinds.None ? null : JsonInput.Member(request, Placeholders.ValuesParameter);
+
+        CheckNotMixed(given, legacy);
+        if (names is not null && given.Length == 0)
+            throw ApiException.Validation("ExpressionAttributeNames can only be specified when using expressions");
+        if (values is not null && given is [] or ["ProjectionExpression"])
+        {
+            var missing = Accepted(withValues).ToArray();
+            throw ApiException.Validation("ExpressionAttributeValues can only be specified when using expressions: "
+                + $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} null");
+        }
+
+        if (kinds.HasFlag(ExpressionKinds.KeyCondition)
+            && !given.Contains("KeyConditionExpression") && !legacy.Contains("KeyConditions"))
+        {
+            throw ApiException.Validation(
+                "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.");
+        }
+
+        if (given.Length + legacy.Length == 0) return Empty;
+        var expressions = new RequestExpressions();
+        if (legacy.Length > 0) expressions.Translate(request, kinds, legacy);
+        if (given.Length > 0) expressions.Parse(request, given, new Placeholders(names, values));
+        return expressions;
+    }
+
+    /// <summary>Rejects a Query's filter if it reads an attribute of the key that is queried.</summary>
+    public void CheckFilterOmits(IEnumerable<KeyAttribute> keys)
+    {
+        if (Filter is null) return;
+        foreach (var (name, _) in keys)
+        {
+            if (!Filter.Attributes.Contains(name)) continue;
+            throw ApiException.Validation($"{(_isFilterLegacy ? "QueryFilter" : "Filter Expression")} can only contain "
+                + $"non-primary key attributes: Primary key attribute: {name}");
+        }
+    }
+
+    private static string[] Present(JsonElement request, IEnumerable<string> parameters) =>
+        [.. parameters.Where(parameter => JsonInput.Member(request, parameter) is not null)];
+
+    private static IEnumerable<string> Accepted(ExpressionKinds kinds)
+    {
+        foreach (var (kind, name) in Parameters)
+        {
+            if (kinds.HasFlag(kind)) yield return name;
+        }
+    }
+
+    private static IEnumerable<string> AcceptedLegacy(ExpressionKinds kinds)
+    {
+        if (kinds.HasFlag(ExpressionKinds.NoLegacy)) yield break;
+        if (kinds.HasFlag(ExpressionKinds.Update)) yield return "AttributeUpdates";
+        if (kinds.HasFlag(ExpressionKinds.Condition)) yield return "Expected";
+        if (kinds.HasFlag(ExpressionKinds.Projection)) yield return "AttributesToGet";
+        if (kinds.HasFlag(ExpressionKinds.Filter)) yield return LegacyFilter(kinds);
+        if ((kinds & (ExpressionKinds.Condition | ExpressionKinds.Filter)) != 0) yield return "ConditionalOperator";
+        if (kinds.HasFlag(ExpressionKinds.KeyCondition)) yield return "KeyConditions";
+    }
+
+    private static string LegacyFilter(ExpressionKinds kinds) =>
+        kinds.HasFlag(ExpressionKinds.KeyCondition) ? "QueryFilter" : "ScanFilter";
+
+    private static void CheckNotMixed(string[] given, string[] legacy)
+    {
+        if (given.Length == 0 || legacy.Length == 0) return;
+
+        // KeyConditions is older than KeyConditionExpression, and may accompany the other expressions.
+        var mixed = given.Contains("KeyConditionExpression") ? legacy : [.. legacy.Except(["KeyConditions"])];
+        if (mixed.Length == 0) return;
+        throw ApiException.Validation("Can not use both expression and non-expression parameters in the same request: "
+            + $"Non-expression parameters: {{{string.Join(", ", mixed)}}} "
+            + $"Expression parameters: {{{string.Join(", ", given)}}}");
+    }
+
+    private void Translate(JsonElement request, ExpressionKinds kinds, string[] legacy)
+    {
+        if (kinds.HasFlag(ExpressionKinds.Update)) Update = LegacyParameters.ReadUpdate(request);
+        if (kinds.HasFlag(ExpressionKinds.Condition)) Condition = LegacyConditions.Read(request, "Expected");
+        if (kinds.HasFlag(ExpressionKinds.Filter)) Filter = LegacyConditions.Read(request, LegacyFilter(kinds));
+        if (kinds.HasFlag(ExpressionKinds.Projection)) Projection = LegacyParameters.ReadProjection(request);
+        if (legacy.Contains("KeyConditions")) KeyCondition = LegacyConditions.ReadKeyConditions(request);
+        _isFilterLegacy = Filter is not null;
+    }
+
+    private void Parse(JsonElement request, string[] given, Placeholders placeholders)
+    {
+        if (Text("UpdateExpression") is { } update) Update = new UpdateParser(update, placeholders).Parse();
+        Condition ??= ParseCondition("ConditionExpression");
+        var key = ParseCondition("KeyConditionExpression");
+        Filter ??= ParseCondition("FilterExpression");
+        if (Text("ProjectionExpression") is { } paths) Projection = new ProjectionParser(paths, placeholders).Parse();
+        placeholders.CheckAllUsed();
+        if (key is not null) KeyCondition = new KeyCondition(key);
+
+        string? Text(string parameter) =>
+            given.Contains(parameter) && JsonInput.Member(request, parameter) is { } json ? JsonInput.Text(json) : null;
+
+        Condition? ParseCondition(string parameter) =>
+            Text(parameter) is { } text ? new ConditionParser(parameter, text, placeholders).Parse() : null;
+    }
+}
