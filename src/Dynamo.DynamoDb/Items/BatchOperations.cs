@@ -11,9 +11,6 @@ internal static class BatchOperations
 {
     private const int MaxReads = 100, MaxWrites = 25, MaxResponseBytes = 16 << 20;
 
-    // This bounds the bytes that are read in vain once the response is full.
-    private const int ParallelReads = 34;
-
     public static async Task BatchGetItem(ApiCall call)
     {
         var capacity = ConsumedCapacity.Read(call);
@@ -25,7 +22,6 @@ internal static class BatchOperations
             reads.AddRange(source.Keys.Select(key => new BatchRead(source, table, key, table.KeyOf(key))));
         }
 
-        call.SetTable(reads.Select(static read => read.Table));
         RejectDuplicates(reads.ConvertAll(static read => read.Key));
         var items = await ReadAll(call, reads).ConfigureAwait(false);
 
@@ -57,11 +53,10 @@ internal static class BatchOperations
         List<ItemWrite> writes = [];
         foreach (var request in requests)
             writes.Add(request.Parameters.On(await call.Catalog.Get(request.TableName).ConfigureAwait(false)));
-        call.SetTable(writes.Select(static write => write.Table));
         RejectDuplicates(writes.ConvertAll(static write => write.Key));
 
         var results = await Task.WhenAll(writes.Select(write =>
-            OrRejection(call.Service.Items.Apply(call, write, capacity.IsRequested)))).ConfigureAwait(false);
+            OrRejection(call.Items.Apply(call, write, capacity.IsRequested)))).ConfigureAwait(false);
         if (results.All(static result => result.Rejection is not null)) throw results[0].Rejection!;
 
         var response = call.Response;
@@ -110,10 +105,10 @@ internal static class BatchOperations
         Dictionary<Key, Item?> items = [];
         ApiException? rejection = null;
         var bytes = 0;
-        foreach (var chunk in reads.Chunk(ParallelReads))
+        foreach (var chunk in reads.Chunk(ItemStore.ParallelReads))
         {
             var results = await Task.WhenAll(chunk.Select(read =>
-                OrRejection(call.Service.Items.Read(read.Key, call.Remaining)))).ConfigureAwait(false);
+                OrRejection(call.Items.Read(read.Key, call.Remaining)))).ConfigureAwait(false);
             foreach (var (read, result) in chunk.Zip(results))
             {
                 rejection ??= result.Rejection;
@@ -176,7 +171,7 @@ internal static class BatchOperations
         {
             ({ } put, null) => (WriteKind.Put, put),
             (null, { } delete) => (WriteKind.Delete, delete),
-            _ => throw ApiException.Validation("A WriteRequest must contain exactly one of PutRequest or DeleteRequest"),
+            _ => throw ApiException.Validation("A WriteRequest must have exactly one of PutRequest and DeleteRequest"),
         };
         WriteParameters.CheckConstraints(body, kind);
         body.ThrowIfInvalid();

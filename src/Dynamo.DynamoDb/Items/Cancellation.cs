@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>Builds a <c>TransactionCanceledException</c> from the errors of a transaction's actions.</summary>
 internal static class Cancellation
 {
-    /// <summary>Runs a step for each action, and cancels the transaction if any is invalid or fails its condition.</summary>
+    /// <summary>Runs a step for each action, and throws a cancellation if any is invalid or fails.</summary>
     public static T[] ForEach<T>(int actions, Func<int, T> step)
     {
         var results = new T[actions];

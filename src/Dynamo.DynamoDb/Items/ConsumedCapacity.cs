@@ -22,7 +22,7 @@ internal sealed class ConsumedCapacity
 
     public bool IsRequested => _charges is not null;
 
-    /// <summary>Reads a request's <c>ReturnConsumedCapacity</c>. A transaction is charged twice for each item.</summary>
+    /// <summary>Reads a request's <c>ReturnConsumedCapacity</c>. A transaction costs twice as much.</summary>
     public static ConsumedCapacity Read(ApiCall call, bool isTransaction = false) =>
         new(call.Request.Enum("ReturnConsumedCapacity", "INDEXES", "TOTAL", "NONE"), isTransaction);
 
@@ -58,7 +58,8 @@ internal sealed class ConsumedCapacity
     {
         if (_charges is null) return;
         writer.WriteStartArray(Member);
-        foreach (var table in _charges.GroupBy(static charge => charge.Table)) WriteTable(writer, table.Key, [.. table]);
+        foreach (var table in _charges.GroupBy(static charge => charge.Table))
+            WriteTable(writer, table.Key, [.. table]);
         writer.WriteEndArray();
     }
 

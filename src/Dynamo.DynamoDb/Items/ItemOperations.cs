@@ -15,8 +15,7 @@ internal static class ItemOperations
         var projection = RequestExpressions.Read(request.Json, ExpressionKinds.Projection).Projection;
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
-        call.Table = table.Name;
-        var stored = await call.Service.Items.Read(table.KeyOf(key), call.Remaining).ConfigureAwait(false);
+        var stored = await call.Items.Read(table.KeyOf(key), call.Remaining).ConfigureAwait(false);
 
         if (stored is { Item: var item }) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
         if (!capacity.IsRequested) return;
@@ -44,12 +43,11 @@ internal static class ItemOperations
         var parameters = WriteParameters.Read(request, kind, allowsLegacy: true);
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
-        call.Table = table.Name;
         var write = parameters.On(table);
 
         // The charge for a write depends on the item that it replaces.
         var needsOldItem = returned == "ALL_OLD" || capacity.IsRequested;
-        var change = await call.Service.Items.Apply(call, write, needsOldItem).ConfigureAwait(false);
+        var change = await call.Items.Apply(call, write, needsOldItem).ConfigureAwait(false);
 
         if (ReturnedAttributes(returned, change, parameters.Update) is { IsEmpty: false } attributes)
             call.Response.WriteItem("Attributes", attributes);

@@ -11,8 +11,4 @@ internal static class ItemResponses
         writer.WritePropertyName(name);
         item.Write(writer);
     }
-
-    /// <summary>Attributes a call to a table in metrics and traces, unless it concerns several.</summary>
-    public static void SetTable(this ApiCall call, IEnumerable<TableDefinition> tables) =>
-        call.Table = tables.Select(static table => table.Name).Distinct().ToList() is [var only] ? only : null;
 }

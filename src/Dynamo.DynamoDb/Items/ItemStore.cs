@@ -4,6 +4,9 @@ namespace Dynamo.DynamoDb;
 /// <remarks>A node has one, and it is thread-safe.</remarks>
 internal sealed class ItemStore(INodePort node, TimeProvider time)
 {
+    /// <summary>The most reads that one call runs at once. Admission control would shed some of 100.</summary>
+    public const int ParallelReads = 34;
+
     // A write that is sent just before the deadline would turn a certain failure into an unknown outcome.
     private const double WriteReserve = 0.2;
 

@@ -9,7 +9,7 @@ internal static class TransactionOperations
     /// <summary>The limit on the total size of a transaction's items, as DynamoDB counts it.</summary>
     public const int MaxItemBytes = 4 << 20;
 
-    /// <summary>The limit on the stored values of those items, which also hold lengths, types and index terms.</summary>
+    /// <summary>The limit on their stored values, which also hold lengths, types and index terms.</summary>
     public const int MaxStoredBytes = 4 * MaxItemBytes;
 
     private const int MaxTokenLength = 36;
@@ -59,7 +59,8 @@ internal static class TransactionOperations
         var bodies = actions.Select(ReadBody).ToList();
         request.ThrowIfInvalid();
         var tableNames = bodies.ConvertAll(static body => body.Reader.TableName());
-        var parameters = bodies.ConvertAll(static body => WriteParameters.Read(body.Reader, body.Kind, allowsLegacy: false));
+        var parameters = bodies.ConvertAll(static body =>
+            WriteParameters.Read(body.Reader, body.Kind, allowsLegacy: false));
         RejectLarge(parameters.Select(static write => write.Attributes));
 
         var tables = await FindTables(call, tableNames).ConfigureAwait(false);
@@ -109,7 +110,6 @@ internal static class TransactionOperations
     {
         List<TableDefinition> tables = [];
         foreach (var name in names) tables.Add(await call.Catalog.Get(name).ConfigureAwait(false));
-        call.SetTable(tables);
         return tables;
     }
 

@@ -23,7 +23,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         var keys = Array.ConvertAll(writes, static write => write.Key);
         for (var retries = 0; ; retries++)
         {
-            var attempt = await call.Service.Items.InTurn(call, keys, () => TryCommit(tokenRead)).ConfigureAwait(false);
+            var attempt = await call.Items.InTurn(call, keys, () => TryCommit(tokenRead)).ConfigureAwait(false);
             if (attempt is Attempt.Applied applied) return applied.Changes;
             if (attempt is Attempt.Rejected rejected)
                 return await Cancel(rejected.Error, tokenRead).ConfigureAwait(false);
@@ -46,7 +46,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     private async Task<Attempt> TryCommit(Task<TokenRecord> tokenRead)
     {
         var startedAt = call.Time.GetTimestamp();
-        var old = await Task.WhenAll(writes.Select(ReadIfNeeded)).ConfigureAwait(false);
+        List<StoredItem?> old = [];
+        foreach (var chunk in writes.Chunk(ItemStore.ParallelReads))
+            old.AddRange(await Task.WhenAll(chunk.Select(ReadIfNeeded)).ConfigureAwait(false));
         var seen = await tokenRead.ConfigureAwait(false);
         if (seen.IsCommitted) return new Attempt.Applied(null);
 
@@ -92,16 +94,14 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     private bool NeedsRead(ItemWrite write) => needsOldItems || !write.IsBlind;
 
     private Task<StoredItem?> ReadIfNeeded(ItemWrite write) =>
-        NeedsRead(write) ? call.Service.Items.Read(write.Key, call.Remaining) : Task.FromResult<StoredItem?>(null);
+        NeedsRead(write) ? call.Items.Read(write.Key, call.Remaining) : Task.FromResult<StoredItem?>(null);
 
     private TransactionAction ActionOf(int index, StoredItem? old, ItemChange change)
     {
         var kind = IsCheck(index) ? ActionKind.Check : change.New is null ? ActionKind.Delete : ActionKind.Put;
         var condition = NeedsRead(writes[index]) ? WriteCondition.Unchanged : WriteCondition.None;
-        return new TransactionAction(writes[index].Key, kind, condition, kind == ActionKind.Put ? change.Encode() : null)
-        {
-            Context = old?.Context ?? default,
-        };
+        var value = kind == ActionKind.Put ? change.Encode() : null;
+        return new TransactionAction(writes[index].Key, kind, condition, value) { Context = old?.Context ?? default };
     }
 
     private ApiException Conflict(Canceled canceled)
