@@ -1,0 +1,149 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Reads the items of a secondary index for one call.</summary>
+/// <remarks>
+/// The nodes' local indexes only supply candidates. Each item is then read linearizably and checked against its term,
+/// so a result never contains an outdated item, or one from a write that was not chosen.
+/// </remarks>
+internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefinition index, bool isConsistent)
+    : IItemSource
+{
+    private const int ParallelReads = 32;
+
+    // The size of the items that a consistent query sorts at once.
+    private const int MaxSortedBytes = 16 << 20;
+
+    public Item? StoppedAt { get; private set; }
+
+    public IAsyncEnumerable<Item> Query(KeySelection keys, bool isDescending, Item? exclusiveStart, int limit)
+    {
+        var range = IndexTerms.RangeOf(table, index, keys) with
+        {
+            IsDescending = isDescending,
+            After = StartOf(exclusiveStart),
+        };
+        if (!index.IsLocal) return Find(range, partition: null, limit);
+
+        var key = table.KeyOfPartition(keys.Partition[0]);
+        return isConsistent ? Sort(key, range, limit) : Find(range, call.Node.Ring.PartitionOf(key), limit);
+    }
+
+    // A local index is scanned in the order of its table, so that ConsistentRead can differ between pages.
+    public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
+    {
+        if (index.IsLocal) return Indexed(new TableSource(call, table).Scan(segment, exclusiveStart, limit));
+
+        var range = IndexTerms.RangeOf(table, index, segment);
+        var start = StartOf(exclusiveStart);
+        return start is not { } place || range.Contains(place)
+            ? Find(range with { After = start }, partition: null, limit)
+            : throw ApiException.Validation(
+                "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with "
+                + $"correct Segment. TotalSegments: {segment.Count} Segment: {segment.Index}");
+    }
+
+    private IndexPlace? StartOf(Item? exclusiveStart) => exclusiveStart is null
+        ? null
+        : new IndexPlace(
+            IndexTerms.TermOf(index, exclusiveStart) ?? throw ApiException.Validation("The provided starting key is invalid"),
+            table.KeyOfItem(exclusiveStart).Name.ToArray());
+
+    private async IAsyncEnumerable<Item> Find(IndexRange range, PartitionId? partition, int limit)
+    {
+        for (var wanted = limit; ;)
+        {
+            var pageSize = Math.Min(wanted, FindRequest.MaxPageSize);
+            var page = await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition).ConfigureAwait(false);
+            foreach (var places in page.Places.Chunk(ParallelReads))
+            {
+                foreach (var item in await Task.WhenAll(places.Select(ReadIfAt)).ConfigureAwait(false))
+                {
+                    if (item is null) continue;
+                    wanted--;
+                    yield return item;
+                }
+            }
+
+            if (page.Last) yield break;
+            range = range with { After = page.Places[^1] };
+
+            // A run of outdated candidates must not cost one query each.
+            wanted = Math.Max(wanted, ParallelReads);
+        }
+    }
+
+    // An item that has moved within the index is returned at its new position only, which keeps the order.
+    private async Task<Item?> ReadIfAt(IndexPlace place)
+    {
+        var stored = await call.Service.Items.Read(Candidates.KeyOf(table, place), call.Remaining).ConfigureAwait(false);
+        return stored is not null && IndexTerms.TermOf(index, stored.Item) is { } term && place.Term.Span.SequenceEqual(term)
+            ? stored.Item
+            : null;
+    }
+
+    // No set of index rows is enough for a consistent query: they do not show a committed intent, and an item can move
+    // between the reading of its row and of its value. So all items of the partition key are read, each exactly once.
+    private async IAsyncEnumerable<Item> Sort(Key partitionKey, IndexRange range, int limit)
+    {
+        while (true)
+        {
+            var (first, isAll) = await ReadFirst(partitionKey, range, limit).ConfigureAwait(false);
+            foreach (var (item, _) in first) yield return item;
+            if (isAll) yield break;
+            range = range with { After = first[^1].Place };
+        }
+    }
+
+    // Returns the first items of a range in order, and whether they are all of them.
+    private async Task<(List<(Item Item, IndexPlace Place)> First, bool IsAll)> ReadFirst(
+        Key partitionKey, IndexRange range, int limit)
+    {
+        var kept = new PriorityQueue<Item, IndexPlace>(Comparer<IndexPlace>.Create((x, y) => range.Compare(y, x)));
+        var request = new RangeReadRequest(partitionKey, SortRange.All, RangeReadRequest.MaxLimit);
+        IndexPlace? firstDropped = null;
+        var bytes = 0L;
+        await foreach (var (key, found) in Pages.Range(call.Node, request, next => next with { Timeout = call.Remaining })
+            .ConfigureAwait(false))
+        {
+            var item = StoredItem.Of(found).Item;
+            if (IndexTerms.TermOf(index, item) is not { } term) continue;
+            var place = new IndexPlace(term, key.Name.ToArray());
+
+            // A small item behind a dropped one would fit, but would leave a gap in the result.
+            if (!range.Contains(place) || (firstDropped is { } end && range.Compare(place, end) > 0)) continue;
+            kept.Enqueue(item, place);
+            bytes += SizeOf(item, place);
+            while ((kept.Count > limit || bytes > MaxSortedBytes) && kept.TryDequeue(out var last, out var lastPlace))
+            {
+                bytes -= SizeOf(last, lastPlace);
+                firstDropped = lastPlace;
+            }
+        }
+
+        List<(Item Item, IndexPlace Place)> first = [.. kept.UnorderedItems];
+        first.Sort((x, y) => range.Compare(x.Place, y.Place));
+        return (first, firstDropped is null);
+
+        static int SizeOf(Item item, IndexPlace place) => item.Bytes.Length + place.Term.Length + place.Name.Length;
+    }
+
+    private async IAsyncEnumerable<Item> Indexed(IAsyncEnumerable<Item> items)
+    {
+        await foreach (var item in items.ConfigureAwait(false))
+        {
+            if (IndexTerms.TermOf(index, item) is not null)
+            {
+                yield return item;
+            }
+            else if (call.Remaining < call.Service.RequestTimeout / 2)
+            {
+                // Only the table's key determines the position, but a LastEvaluatedKey needs the index's sort key too.
+                var (name, type) = index.SortKeys[0];
+                StoppedAt = item.With(name, type == AttributeType.N
+                    ? AttributeValue.Of(Number.Of(0))
+                    : AttributeValue.FromKeyBytes(type, "0"u8.ToArray()));
+                yield break;
+            }
+        }
+    }
+}

@@ -1,0 +1,173 @@
+using System.Collections.Concurrent;
+using System.Threading.Channels;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A node's background work on tables: index backfill, statistics, time to live, and purging.</summary>
+/// <remarks>
+/// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a place on
+/// the ring, so it does not matter which nodes are up or serve the API. Without the tables' type, a poll sends nothing.
+/// </remarks>
+internal sealed class Sweeper
+{
+    private static readonly TimeSpan PollEvery = TimeSpan.FromSeconds(5), PollDuringBackfill = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30), MaxPollEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1), StopTimeout = TimeSpan.FromSeconds(1);
+
+    // With very many tables, polls become rarer so that they take at most this part of the time.
+    private const int PollShare = 20;
+
+    private readonly Catalog _catalog;
+    private readonly TimeProvider _time;
+    private readonly Action<string> _warn;
+    private readonly SweepStore _store;
+    private readonly long _startedAt;
+    private readonly Channel<bool> _wakes = Channel.CreateBounded<bool>(1);
+    private readonly ConcurrentDictionary<(SweepTask Task, string TableId), Job> _jobs = [];
+
+    // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
+    private readonly SemaphoreSlim[] _slots = [new(4), new(2), new(2), new(2)];
+
+    public Sweeper(INodePort node, Catalog catalog, TimeProvider time, Action<string> warn)
+    {
+        _catalog = catalog;
+        _time = time;
+        _warn = warn;
+        _store = new SweepStore(node);
+        _startedAt = time.GetTimestamp();
+    }
+
+    private enum SweepTask
+    {
+        Backfill,
+        Statistics,
+        Expiry,
+        Purge,
+    }
+
+    private TimeSpan Uptime => _time.GetElapsedTime(_startedAt);
+
+    /// <summary>Makes the next poll start at once, because a table's definition has changed.</summary>
+    public void Wake() => _wakes.Writer.TryWrite(true);
+
+    /// <summary>Runs until it is canceled. It throws nothing.</summary>
+    public async Task Run(CancellationToken cancel)
+    {
+        // The nodes of a cluster often start together, and would otherwise compete for every claim.
+        var delay = PollEvery * Random.Shared.NextDouble();
+        var poll = new Job("Reading the tables for background work");
+        while (await Wait(delay, cancel).ConfigureAwait(false))
+        {
+            var began = Uptime;
+            delay = PollEvery;
+            await Try(poll, async () => delay = await Poll(cancel).WaitAsync(cancel).ConfigureAwait(false), cancel)
+                .ConfigureAwait(false);
+            if (poll.FailingSince is null)
+                delay = TimeSpan.FromTicks(Math.Clamp((Uptime - began).Ticks * PollShare, delay.Ticks, MaxPollEvery.Ticks));
+        }
+
+        // A task that ends in time releases its claim, so that another node need not wait for it to expire.
+        await Task.WhenAll(_jobs.Values.Select(static job => job.Running)).WaitAsync(StopTimeout, _time, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    // Returns false if the sweep is stopping.
+    private async Task<bool> Wait(TimeSpan delay, CancellationToken cancel)
+    {
+        using var timeout = new CancellationTokenSource(delay, _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancel);
+        Task woken = _wakes.Reader.ReadAsync(either.Token).AsTask();
+        await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (woken.IsCompletedSuccessfully)
+            foreach (var job in _jobs.Values) job.NotBefore = TimeSpan.Zero;
+        return !cancel.IsCancellationRequested;
+    }
+
+    // Starts the tasks that are due, and returns the time until the next poll.
+    private async Task<TimeSpan> Poll(CancellationToken cancel)
+    {
+        var tables = (await _catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting).ToList();
+        var deleted = await _catalog.ListDeleted().ConfigureAwait(false);
+        var ids = tables.Select(static table => table.Id).Concat(deleted.Select(static table => table.Id)).ToHashSet();
+        foreach (var (key, job) in _jobs)
+            if (!ids.Contains(key.TableId) && job.Running.IsCompleted) _jobs.TryRemove(key, out _);
+        if (ids.Count == 0) return PollEvery;
+
+        var states = await _store.ReadStates().ConfigureAwait(false);
+        var now = _time.GetUtcNow();
+        foreach (var table in tables)
+        {
+            var state = states.GetValueOrDefault(table.Id, SweepState.Initial);
+            var pass = new TablePass(_store, _catalog, _time);
+            if (state.NeedsBackfill(table))
+                Start(SweepTask.Backfill, table.Id, $"Indexing the table {table.Name}", _ => pass.Run(table, cancel), cancel);
+            else if (state.IsDue(now))
+                Start(SweepTask.Statistics, table.Id, $"Checking the table {table.Name}", _ => pass.Run(table, cancel), cancel);
+            if (table.TimeToLive is { } ttl)
+                Start(SweepTask.Expiry, table.Id, $"Deleting expired items of {table.Name}", job => Expire(job, table, ttl, cancel), cancel);
+        }
+
+        var purge = new TablePurge(_store, _catalog, _time);
+        foreach (var table in deleted.Where(table => TablePurge.IsDue(states.GetValueOrDefault(table.Id, SweepState.Initial), now)))
+            Start(SweepTask.Purge, table.Id, $"Purging the deleted table with the id {table.Id}", _ => purge.Run(table, cancel), cancel);
+        return tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling)) ? PollDuringBackfill : PollEvery;
+    }
+
+    private async Task Expire(Job job, TableDefinition table, TimeToLiveDefinition ttl, CancellationToken cancel)
+    {
+        var dueAt = await new ItemExpiry(_store, _catalog, _time).Run(table, ttl, cancel).ConfigureAwait(false);
+        job.NotBefore = Uptime + (dueAt - _time.GetUtcNow() is { } left && left < ExpiryCheckEvery ? left : ExpiryCheckEvery);
+    }
+
+    private void Start(SweepTask task, string tableId, string description, Func<Job, Task> work, CancellationToken cancel)
+    {
+        var job = _jobs.GetOrAdd((task, tableId), _ => new Job(description));
+        if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
+        var slots = _slots[(int)task];
+        job.Running = Try(job, async () =>
+        {
+            await slots.WaitAsync(cancel).ConfigureAwait(false);
+            try
+            {
+                await work(job).ConfigureAwait(false);
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }, cancel);
+    }
+
+    // A failed task is tried again after the next poll. An unavailable cluster is logged only if it stays so.
+    private async Task Try(Job job, Func<Task> work, CancellationToken cancel)
+    {
+        try
+        {
+            await work().ConfigureAwait(false);
+            job.FailingSince = null;
+            job.HasWarned = false;
+        }
+        catch (Exception failure)
+        {
+            job.FailingSince ??= Uptime;
+            if (cancel.IsCancellationRequested || job.HasWarned
+                || (failure is ApiException && Uptime - job.FailingSince < WarnAfter)) return;
+            job.HasWarned = true;
+            _warn($"{job.Description} has failed, and will be retried: {failure.Message}");
+        }
+    }
+
+    // The state of one task for one table on this node. Its times are values of Uptime.
+    private sealed class Job(string description)
+    {
+        public string Description => description;
+
+        public Task Running { get; set; } = Task.CompletedTask;
+
+        public TimeSpan NotBefore { get; set; }
+
+        public TimeSpan? FailingSince { get; set; }
+
+        public bool HasWarned { get; set; }
+    }
+}

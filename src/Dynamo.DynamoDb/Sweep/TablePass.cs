@@ -1,0 +1,110 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>One pass over a table, which corrects the index terms of its items and counts them.</summary>
+/// <remarks>
+/// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted indexes,
+/// and correct writes that were encoded with an old definition but took effect only after the backfill had passed them.
+/// </remarks>
+internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider time)
+{
+    /// <summary>The task's name in its claim.</summary>
+    public const string Name = "pass";
+
+    // A concurrent write normally has the right terms already, so a second conflict is rare.
+    private const int MaxAttempts = 8;
+
+    // The pass after a backfill follows once all writes that were in flight have timed out.
+    private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(15), BusyInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>Runs or continues a pass if one is due and no other node has claimed it.</summary>
+    public Task Run(TableDefinition listed, CancellationToken cancel) =>
+        SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Id), async claim =>
+        {
+            if (await Reread(listed).ConfigureAwait(false) is not { } table) return;
+            var state = await store.ReadState(table.Id).ConfigureAwait(false);
+            if (state.NeedsBackfill(table) || state.IsDue(time.GetUtcNow()))
+                await Run(table, state, claim, cancel).ConfigureAwait(false);
+        });
+
+    // Returns the value with the right terms, or null if it has them.
+    private static Value? Reindexed(TableDefinition table, Value value)
+    {
+        var stored = IndexedValue.TermsOf(value);
+        var terms = IndexTerms.Of(table, StoredItem.Decode(value));
+
+        // This node's definition may be outdated, so it must not remove the terms of an index that it does not know.
+        terms.AddRange(stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId).Take(IndexedValue.MaxTerms - terms.Count));
+        return terms.Count == stored.Count && terms.Zip(stored).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second))
+            ? null
+            : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
+    }
+
+    private async Task Run(TableDefinition table, SweepState state, SweepClaim claim, CancellationToken cancel)
+    {
+        var isBackfill = state.NeedsBackfill(table);
+        if (state.Progress is not { } progress || progress.LastIndexId != table.LastIndexId)
+        {
+            // Until every cache has the definition, nodes can still write items without the new terms.
+            if (isBackfill) await Task.Delay(Catalog.SettleTime, time, cancel).ConfigureAwait(false);
+            progress = new PassProgress(table.LastIndexId, default, new TableStatistics());
+        }
+
+        var startedAt = time.GetTimestamp();
+        var pace = new SweepPace(time, isBackfill ? SweepPace.Prompt : SweepPace.Routine);
+        while (await SweepPage(table, progress, cancel).ConfigureAwait(false) is { } next)
+        {
+            progress = progress with { Next = next };
+            if (!await pace.EndPage(cancel).ConfigureAwait(false)) continue;
+
+            // A new index needs a pass from the start.
+            var current = await Reread(table).ConfigureAwait(false);
+            if (current is null || current.LastIndexId != table.LastIndexId) return;
+            table = current;
+
+            // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
+            if (await store.WriteState(table.Id, state with { Progress = progress }).ConfigureAwait(false) is not { } saved
+                || !await claim.Renew().ConfigureAwait(false)) return;
+            state = saved;
+        }
+
+        var isChanged = !progress.Counted.HasSameTotalsAs(state.Statistics);
+        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, time.GetElapsedTime(startedAt));
+        var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, progress.Counted);
+        await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
+
+        // Every page was read with a definition that had these indexes, whichever node stores the state.
+        foreach (var index in table.Indexes.Where(static index => index.IsBackfilling))
+            await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
+    }
+
+    // Passes become rarer while a table does not change, and take at most a tenth of the time until the limit.
+    private static TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan duration) =>
+        TimeSpan.FromTicks(Math.Clamp(
+            Math.Max(isChanged ? 0 : 4 * previous.Ticks, 10 * duration.Ticks),
+            BusyInterval.Ticks, SweepState.MaxInterval.Ticks));
+
+    private async Task<ScanCursor?> SweepPage(TableDefinition table, PassProgress progress, CancellationToken cancel)
+    {
+        var page = await store.Scan(table.Bucket, progress.Next).ConfigureAwait(false);
+        await SweepStore.ForEach(page.Items, item => Reindex(table, item), cancel).ConfigureAwait(false);
+        foreach (var item in page.Items) progress.Counted.Add(table, StoredItem.Of(item.Found).Item);
+        return page.Next;
+    }
+
+    // The write replaces only the version that was read, so it never undoes a client's write or revives a deleted item.
+    private async Task Reindex(TableDefinition table, KeyedValue item)
+    {
+        var found = item.Found;
+        for (var attempt = 0; found is not null && Reindexed(table, found.Siblings[0].Value!) is { } value; attempt++)
+        {
+            if (attempt == MaxAttempts) throw ApiException.Unavailable($"{item.Key} changes too often to be indexed.");
+            if (await store.CompareAndSet(item.Key, found.Context, value).ConfigureAwait(false) is not null) return;
+            found = await store.Read(item.Key).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<TableDefinition?> Reread(TableDefinition table) =>
+        await catalog.Read(table.Name).ConfigureAwait(false) is { IsDeleting: false } current && current.Id == table.Id
+            ? current
+            : null;
+}
