@@ -38,6 +38,7 @@ internal sealed class EmbeddedNodePort(
         set
         {
             if (_node is { } before) _lastRing = before.Ring;
+            if (value is not null) DynamoDb.TableSummaries.Attach(value.Telemetry, this);
             _node = value;
         }
     }

@@ -122,6 +122,7 @@ public sealed class HostedNode : IAsyncDisposable
         Actors = await StartActors().ConfigureAwait(false);
         _storage.LogTo(logged => Actors.Say(logged));
         var port = new NodePort(Actors, _backupJob);
+        TableSummaries.Attach(Actors.Telemetry, port);
         var options = new HttpOptions
         {
             Host = _config.HttpHost,
@@ -181,6 +182,7 @@ public sealed class HostedNode : IAsyncDisposable
             await _storage.Erase().ConfigureAwait(false);
             _storage.Engine.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });
             port.Node = Actors = await StartActors().ConfigureAwait(false);
+            TableSummaries.Attach(Actors.Telemetry, port);
             ConnectActorsToHttp();
         }
 

@@ -103,6 +103,7 @@ public static class MetricCatalogue
         new("dynamo_transaction_locks_recovered_total", MetricKind.Counter, "",
             "Locks that this node released because their coordinator had not.",
             static node => [new Sample(node.Transactions.LocksRecovered)]),
+        .. TableMetrics.All,
         Gauge("dynamo_watchers", "Watch requests that wait on this node.", static node => node.Watches.Watchers),
         Gauge("dynamo_watch_log_bytes", "Size of this node's change logs.", static node => node.Watches.LogBytes, "By"),
         Gauge("dynamo_storage_healthy", "1 while the store works, else 0.", static node => node.StorageError is null ? 1 : 0),

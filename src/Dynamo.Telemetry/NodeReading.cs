@@ -51,6 +51,9 @@ public sealed partial record NodeReading
     /// <summary>The counters and gauges of multi-key transactions.</summary>
     internal TransactionCounts Transactions { get; init; }
 
+    /// <summary>The source of the table gauges, which reads the catalog only when they are collected.</summary>
+    internal TableDirectory? Tables { get; init; }
+
     /// <summary>Latency histograms of DynamoDB API calls, by operation, table and outcome.</summary>
     internal ImmutableArray<Buckets> DynamoDbCalls { get; init; } = [];
 

@@ -49,6 +49,7 @@ public sealed class NodeTelemetry : IDisposable
         _events = new EventWatch(Node, Say, options.Time);
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
+        Tables = new TableDirectory(options.Time);
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
@@ -81,6 +82,9 @@ public sealed class NodeTelemetry : IDisposable
 
     /// <summary>Counters of the messages sent to peer nodes, updated by a runtime that has peer connections.</summary>
     public LinkTraffic Link { get; } = new();
+
+    /// <summary>The cluster's DynamoDB tables.</summary>
+    internal TableDirectory Tables { get; }
 
     /// <summary>Records an observation in the metrics and traces, and logs it if it concerns an operator.</summary>
     public void Observe(Observation observation)
@@ -177,6 +181,7 @@ public sealed class NodeTelemetry : IDisposable
             RingVersion = rings?.Settled.Number ?? 0,
             ProtocolLevelInUse = view?.FormatLevel ?? 0,
             DynamoDbCalls = _dynamoDbCalls.Read(),
+            Tables = Tables,
             Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],
             RingIsChanging = rings?.Next is not null,
             RingPartitions = view?.Ring.PartitionCount ?? 0,

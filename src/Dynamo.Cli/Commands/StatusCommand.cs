@@ -16,7 +16,7 @@ internal static class StatusCommand
         certificates that expire within 21 days. The command waits up to five seconds for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
-        stored for nodes that were unreachable.
+        stored for nodes that were unreachable. The tables of the DynamoDB API are listed below the nodes.
 
         Examples:
           dynamo status
@@ -37,6 +37,7 @@ internal static class StatusCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
+            var pendingTables = TableNotes.Read(node, cancel);
             var problems = await new SafetyClient(node, session.Access(parse)).Problems(cancel);
             // Joining nodes are not members yet, but are listed too.
             var joining = cluster.Membership?.Nodes.Where(row => row.IsJoining && cluster.Members.All(m => m.Name != row.Name)) ?? [];
@@ -45,14 +46,16 @@ internal static class StatusCommand
                 .Concat(joining.Select(static row => new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs)))
                 .Select(m => Query(m, members, cancel)));
             var actions = StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))], problems);
+            var tables = await pendingTables;
             if (session.WantsJson(parse))
             {
                 var (nodes, safeToStop) = (rows.Select(Document), problems is null ? (bool?)null : problems.Count == 0);
-                session.Terminal.Json(new { cluster.Name, cluster.Id, Nodes = nodes, SafeToStop = safeToStop, Actions = actions });
+                session.Terminal.Json(
+                    new { cluster.Name, cluster.Id, Nodes = nodes, tables.Tables, SafeToStop = safeToStop, Actions = actions });
             }
             else
             {
-                Show(session.Terminal, cluster, rows, actions, problems);
+                Show(session.Terminal, cluster, rows, actions, problems, tables);
             }
 
             return actions.Count == 0 ? ExitCode.Success : ExitCode.Failure;
@@ -76,7 +79,7 @@ internal static class StatusCommand
 
     private static void Show(
         Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions,
-        IReadOnlyList<SafetyFinding>? problems)
+        IReadOnlyList<SafetyFinding>? problems, TableNotes tables)
     {
         var topology = TopologyColumns.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);
         var table = new Table().RoundedBorder()
@@ -106,6 +109,7 @@ internal static class StatusCommand
         foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
             terminal.Text.WriteLine(transactions);
+        foreach (var line in tables.Lines()) terminal.Text.WriteLine(line);
         if (EncryptionChecks.OfCluster(rows.Select(static row => (row.Member.Name, row.Report))) is { } encryption)
             terminal.Text.WriteLine($"{encryption.Sentence} {encryption.Advice}".TrimEnd());
         terminal.Text.WriteLine(SafetyActions.Summary(problems));

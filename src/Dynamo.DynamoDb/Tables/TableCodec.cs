@@ -44,7 +44,6 @@ internal static class TableCodec
         json.WriteNumber("format", Format);
         json.WriteString("name", table.Name);
         json.WriteString("id", table.Id);
-        json.WriteString("region", table.Region);
         json.WriteString("created_at", table.CreatedAt);
         json.WriteBoolean("deleting", table.IsDeleting);
         json.WriteBoolean("deletion_protection", table.IsDeletionProtected);
@@ -74,7 +73,6 @@ internal static class TableCodec
         if (keys.Length is not (1 or 2)) throw new FormatException($"It has {keys.Length} key attributes.");
         return new TableDefinition(Text(json, "name"), Text(json, "id"), keys[0], keys.Length == 2 ? keys[1] : null)
         {
-            Region = Text(json, "region"),
             CreatedAt = json.GetProperty("created_at").GetDateTimeOffset(),
             IsDeleting = json.GetProperty("deleting").GetBoolean(),
             IsDeletionProtected = json.GetProperty("deletion_protection").GetBoolean(),

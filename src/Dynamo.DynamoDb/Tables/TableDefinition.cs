@@ -12,6 +12,9 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The account in every ARN. It is the placeholder that the AWS documentation uses.</summary>
     public const string Account = "123456789012";
 
+    /// <summary>The region in every ARN.</summary>
+    public const string Region = "us-east-1";
+
     /// <summary>The table's id. It cannot change, because <see cref="Bucket"/> is derived from it.</summary>
     public string Id { get; } = Id;
 
@@ -39,9 +42,6 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     public bool IsDeletionProtected { get; init; }
 
     public DateTimeOffset CreatedAt { get; init; } = DateTimeOffset.UnixEpoch;
-
-    /// <summary>The region that the CreateTable request was signed for. It appears only in ARNs.</summary>
-    public string Region { get; init; } = "us-east-1";
 
     public ImmutableSortedDictionary<string, string> Tags { get; init; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);

@@ -52,7 +52,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteEndObject();
     }
 
-    private string KmsArnOf(string key) => $"arn:aws:kms:{table.Region}:{TableDefinition.Account}:"
+    private static string KmsArnOf(string key) => $"arn:aws:kms:{TableDefinition.Region}:{TableDefinition.Account}:"
         + (key.StartsWith("alias/", StringComparison.Ordinal) ? key : $"key/{key}");
 
     private void WriteSummary(string member, string name, string value)

@@ -8,18 +8,17 @@ internal static class TableOperations
 
     public static async Task CreateTable(ApiCall call)
     {
-        var table = CreateTableRequest.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow(), Region = call.Region };
+        var table = CreateTableRequest.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow() };
         await CreateType(call).ConfigureAwait(false);
         await call.Catalog.Create(table).ConfigureAwait(false);
-        call.Table = table.Name;
         new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
     }
 
     public static async Task DescribeTable(ApiCall call)
     {
         var table = await call.Catalog.Describe(ReadName(call.Request)).ConfigureAwait(false);
-        call.Table = table.Name;
-        new TableDescription(call.Response, table, await ReadStatistics(call, table).ConfigureAwait(false)).Write("Table");
+        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        new TableDescription(call.Response, table, statistics).Write("Table");
     }
 
     public static async Task ListTables(ApiCall call)
@@ -42,24 +41,22 @@ internal static class TableOperations
             deleted = current.Indexes.FirstOrDefault(index => index.Name == request.DeletedIndex);
             return request.ApplyTo(current);
         }).ConfigureAwait(false);
-        call.Table = table.Name;
         if (request.ChangesIndexes)
         {
-            call.Service.Sweeper.Wake();
+            call.Sweeper.Wake();
             // Once the caller has the response, every node checks items against the new set of indexes.
             await call.Catalog.Settle().ConfigureAwait(false);
         }
 
-        var statistics = await ReadStatistics(call, table).ConfigureAwait(false);
+        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics) { DeletedIndex = deleted }.Write("TableDescription");
     }
 
     public static async Task DeleteTable(ApiCall call)
     {
         var table = await call.Catalog.Delete(ReadName(call.Request)).ConfigureAwait(false);
-        call.Table = table.Name;
-        var statistics = await ReadStatistics(call, table).ConfigureAwait(false);
-        call.Service.Sweeper.Wake();
+        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        call.Sweeper.Wake();
         new TableDescription(call.Response, table, statistics).Write("TableDescription");
     }
 
@@ -67,20 +64,6 @@ internal static class TableOperations
     public static string ReadName(RequestReader request) => request.Has("TableName")
         ? request.TableName()
         : throw ApiException.Validation("The parameter 'TableName' is required but was not present in the request");
-
-    /// <summary>Returns a table's counts and sizes, or null if they cannot be read.</summary>
-    /// <remarks>They are estimates in another partition, whose failure must not fail a change that has been made.</remarks>
-    public static async Task<TableStatistics?> ReadStatistics(ApiCall call, TableDefinition table)
-    {
-        try
-        {
-            return await TableStatistics.Read(call.Node, table).ConfigureAwait(false);
-        }
-        catch (ApiException)
-        {
-            return null;
-        }
-    }
 
     // A cluster that has just started may still be agreeing on its protocol level.
     private static async Task CreateType(ApiCall call)

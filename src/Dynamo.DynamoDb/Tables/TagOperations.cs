@@ -72,7 +72,6 @@ internal static class TagOperations
         var name = call.Request.TableNameOf(arn, "resourceArn");
         call.Request.ThrowIfInvalid();
         var table = await call.Catalog.Read(name).ConfigureAwait(false);
-        call.Table = table?.Name;
         return table ?? throw (arn.Split(':')[4] == TableDefinition.Account
             ? ApiException.ResourceNotFound($"Requested resource not found: ResourceArn: {arn} not found")
             : new ApiException(

@@ -13,8 +13,7 @@ internal static class TimeToLiveOperations
         var isEnabled = specification.RequiredBoolean("Enabled");
         call.Request.ThrowIfInvalid();
         await call.Catalog.Update(name, table => Change(table, attribute, isEnabled)).ConfigureAwait(false);
-        call.Table = name;
-        call.Service.Sweeper.Wake();
+        call.Sweeper.Wake();
         // Once the caller has the response, no node begins to delete an item under the old setting.
         if (!isEnabled) await call.Catalog.Settle().ConfigureAwait(false);
         call.Response.WriteStartObject("TimeToLiveSpecification");
@@ -26,7 +25,6 @@ internal static class TimeToLiveOperations
     public static async Task DescribeTimeToLive(ApiCall call)
     {
         var table = await call.Catalog.Describe(TableOperations.ReadName(call.Request)).ConfigureAwait(false);
-        call.Table = table.Name;
         call.Response.WriteStartObject("TimeToLiveDescription");
         call.Response.WriteString("TimeToLiveStatus", table.TimeToLive is null ? "DISABLED" : "ENABLED");
         if (table.TimeToLive is { } ttl) call.Response.WriteString("AttributeName", ttl.Attribute);

@@ -13,11 +13,12 @@ import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
 import { addSafetyBanners, drawSafety } from "./safety.js";
+import { refreshTables } from "./tables.js";
 import { drawTraffic } from "./traffic.js";
 import { drawTypes, listenForTypes } from "./types.js";
 
 const POLL_MS = 2000;
-const views = ["ring", "keys", "types", "membership"];
+const views = ["ring", "keys", "tables", "types", "membership"];
 const state = {
   cluster: null, link: null, ring: null, ringKey: "", overview: null, isFetchingOverview: false, safety: null, isFetchingSafety: false,
   lastResponseAt: null, error: "", polling: null, timer: 0, opened: false,
@@ -41,6 +42,7 @@ async function pollOnce() {
     draw(cluster, node, stats, repair);
     refreshOverview();
     refreshSafety();
+    refreshTables();
   } catch (error) {
     if (error instanceof HttpError && error.status === 401) return askForToken(error);
     state.error = error.message;
@@ -190,6 +192,7 @@ function route(event) {
   if (view === "find" && bucket) openFind(address.split("/").slice(1), type, prefix);
   else if (current === "keys" && key !== undefined) openKey(bucket, key, type);
   else if (current === "keys" && (event || !$("key-result").hasChildNodes())) openBuckets(type);
+  else if (current === "tables") refreshTables();
   else if (current === "types") poll();
   else if (current === "ring") refreshOverview();
 }

@@ -3,6 +3,7 @@ import { $, h, show, startLookup } from "./dom.js";
 import { request } from "./api.js";
 import { findAddress } from "./find.js";
 import { decodeName, encodeName, plural } from "./format.js";
+import { typeLabel } from "./tables.js";
 
 let shownType = "";
 
@@ -34,6 +35,6 @@ function typeLinks(types, current) {
   const names = types.filter((type) => type.active).flatMap(({ name, props }) => (props.consistent ? [name, `${name}:sorted`] : [name]));
   return names.length > 1 && h("p", { class: "tabs" }, h("span", { class: "quiet" }, "Bucket type"), names.map((name) => {
     const encoded = name === "default" ? "" : encodeName(name, false);
-    return h("a", { href: `#keys${encoded && `?type=${encoded}`}`, "aria-current": encoded === current && "true" }, name);
+    return h("a", { href: `#keys${encoded && `?type=${encoded}`}`, "aria-current": encoded === current && "true" }, typeLabel(name));
   }));
 }

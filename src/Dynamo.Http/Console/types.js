@@ -1,6 +1,7 @@
 // The bucket types view: lists, creates and activates types.
 import { $, announce, h, show, table } from "./dom.js";
 import { request, post } from "./api.js";
+import { typeLabel } from "./tables.js";
 
 const datatypeLabels = { set: "sets", map: "maps", counter: "counters", gset: "grow-only sets", hll: "HyperLogLogs" };
 let refresh = () => {};
@@ -21,11 +22,11 @@ function disableUnusedFields() {
 export async function drawTypes() {
   if ($("view-types").hidden) return;
   const { types } = await request("/admin/types");
-  show($("types"), table("types", columns, types, ({ name }) => ({ "data-key": name })));
+  show($("types"), table("types", columns, types, ({ name }) => ({ "data-key": name, title: typeLabel(name) !== name && name })));
 }
 
 const columns = [
-  { title: "Type", cell: ({ name }) => name },
+  { title: "Type", cell: ({ name }) => typeLabel(name) },
   { title: "State", cell: ({ name, active }) => (active ? h("span", { class: "chip good" }, "active")
     : h("button", { type: "button", onclick: () => attempt("activate", { type: name }, `Buckets of ${name} can be used.`) }, "Activate")) },
   { title: "Holds", cell: ({ props }) => datatypeLabels[props.datatype] ?? "values" },

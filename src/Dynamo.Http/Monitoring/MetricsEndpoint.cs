@@ -7,8 +7,17 @@ namespace Dynamo.Http;
 /// <summary>GET /metrics: all node metrics in the Prometheus text format, version 0.0.4.</summary>
 internal static class MetricsEndpoint
 {
-    public static Task Get(HttpRequestContext ctx) =>
-        HttpResponses.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", Encoding.UTF8.GetBytes(Write(ctx.Node.Reading())));
+    // The table gauges need a majority, and must not hold up the metrics that would explain its absence.
+    private static readonly TimeSpan TablesTimeout = TimeSpan.FromMilliseconds(500);
+
+    public static async Task Get(HttpRequestContext ctx)
+    {
+        if (ctx.Node.Telemetry() is { } telemetry)
+            await telemetry.Tables.Refresh().WaitAsync(TablesTimeout)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var body = Encoding.UTF8.GetBytes(Write(ctx.Node.Reading()));
+        await HttpResponses.Bytes(ctx.Http, 200, "text/plain; version=0.0.4; charset=utf-8", body).ConfigureAwait(false);
+    }
 
     /// <summary>Formats the metrics of a node and its process.</summary>
     public static string Write(NodeReading node)

@@ -1,0 +1,34 @@
+using Dynamo.Telemetry;
+
+namespace Dynamo.Http;
+
+/// <summary>GET /admin/tables: the tables of the DynamoDB API, whether or not this node serves that API.</summary>
+internal static class TablesEndpoint
+{
+    public static async Task Get(HttpRequestContext ctx)
+    {
+        var listing = ctx.Node.Telemetry() is { } telemetry
+            ? await telemetry.Tables.Read().ConfigureAwait(false)
+            : new TableListing([], $"{ctx.Node.Self} is not running.");
+        await (listing.Error is { } error ? HttpResponses.Failure(ctx, new NotReady(error)) : Write(ctx, listing))
+            .ConfigureAwait(false);
+    }
+
+    private static Task Write(HttpRequestContext ctx, TableListing listing) =>
+        HttpResponses.JsonObject(ctx, json => json.WriteObjects("tables", listing.Tables, table =>
+        {
+            json.WriteString("name", table.Name);
+            json.WriteString("id", table.Id);
+            json.WriteString("status", table.Status);
+            json.WriteStrings("keys", table.Keys);
+            if (table.Items is { } items) json.WriteNumber("items", items);
+            if (table.Bytes is { } bytes) json.WriteNumber("bytes", bytes);
+            json.WriteString("ttl_attribute", table.TtlAttribute);
+            json.WriteObjects("indexes", table.Indexes, index =>
+            {
+                json.WriteString("name", index.Name);
+                json.WriteBoolean("local", index.IsLocal);
+                json.WriteBoolean("backfilling", index.IsBackfilling);
+            });
+        }));
+}
