@@ -5,6 +5,10 @@
 #
 # This starts a single-node cluster. For more nodes, mount a configuration at /etc/dynamo/node.conf whose members use
 # host names that the containers can resolve. See config/kubernetes.yaml for an example.
+#
+# For a local DynamoDB endpoint that accepts any credentials:
+#
+#   docker run -d -p 127.0.0.1:8000:8000 -e HTTP_HOST='*' -e DYNAMODB_PORT=8000 dynamo
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
@@ -21,7 +25,7 @@ RUN mkdir -p /var/lib/dynamo && chown 1654:1654 /var/lib/dynamo
 USER 1654
 ENV DATA_FOLDER=/var/lib/dynamo
 VOLUME /var/lib/dynamo
-EXPOSE 8098 9001
+EXPOSE 8098 9001 8000
 
 # On SIGTERM the node finishes in-flight requests, closes the store and exits with 0. Allow a few seconds more than
 # dynamo.http.drain-timeout (docker stop -t 30).

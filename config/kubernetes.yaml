@@ -14,7 +14,8 @@
 # Every entry of the secret can be rotated without a restart. Follow docs/operations/security.md and apply each step with
 # 'kubectl create secret ... --dry-run=client -o yaml | kubectl apply -f -'. The pods see a change within a minute or two.
 #
-# Clients connect to https://dynamo-http:8098 and trust ca.crt.
+# Clients connect to https://dynamo-http:8098 and trust ca.crt. The DynamoDB endpoint is https://dynamo-http:8000. Its access
+# key has the ID "admin" and the token as its secret; add keys with fewer permissions for applications.
 #
 # A pod becomes ready only once its node has its data, so rolling updates and evictions wait for it. A pod that is told to
 # stop first waits up to ten minutes until the others can do without it. See docs/operations/running.md#kubernetes.
@@ -47,6 +48,7 @@ spec:
   selector: { app: dynamo }
   ports:
     - { name: http, port: 8098, targetPort: http }
+    - { name: dynamodb, port: 8000, targetPort: dynamodb }
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -136,12 +138,15 @@ spec:
           image: dynamo:0.5.0
           imagePullPolicy: IfNotPresent
           # Nodes beyond the initial members must set their own address; initial members must not.
+          # The DynamoDB settings are not in the ConfigMap, which pods of version 0.4.0 still read during an upgrade.
           command: ["bash", "-c"]
           args:
             - |
               ordinal=${POD_NAME##*-}
               if [ "$ordinal" -ge 3 ]; then set -- -D "dynamo.node.address=$POD_NAME.dynamo:9001"; fi
-              exec dotnet Dynamo.Node.dll --config /etc/dynamo/node.conf "$@"
+              exec dotnet Dynamo.Node.dll --config /etc/dynamo/node.conf "$@" \
+                -D 'dynamo.dynamodb.port=8000' \
+                -D 'dynamo.dynamodb.access-keys=[{ id = admin, secret-file = "/etc/dynamo-tls/token", may = administer }]'
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -153,6 +158,7 @@ spec:
             - { name: DYNAMO_TOKEN_FILE, value: /etc/dynamo-tls/token }
           ports:
             - { name: http, containerPort: 8098 }
+            - { name: dynamodb, containerPort: 8000 }
             - { name: remote, containerPort: 9001 }
           # This is a startup probe because it must hold only once: as a readiness probe, it would take serving pods out
           # of the service. It needs a majority of the pods, not all. Refilling can take days and must not be killed.

@@ -39,6 +39,11 @@ public sealed partial class DeploymentTests
             Assert.StartsWith("/var/lib/dynamo/", config.Storage!.Folder);
             Assert.Equal(3, Regex.Count(Yaml, "(port|containerPort): 8098"));
             Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 9001"));
+            var arguments = Regex.Matches(Yaml, "-D '(.+)'")
+                .Select(match => match.Groups[1].Value.Replace("/etc/dynamo-tls", folder.Replace('\\', '/')));
+            var started = NodeConfig.Load(file, arguments);
+            Assert.Equal((8000, "admin"), (started.DynamoDbPort, Assert.Single(started.DynamoDbAccessKeys).Id));
+            Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 8000"));
             // A fourth pod is not an initial member, so it has to specify its own address.
             Environment.SetEnvironmentVariable("POD_NAME", "dynamo-3");
             Assert.Contains("-D \"dynamo.node.address=$POD_NAME.dynamo:9001\"", Yaml);
@@ -61,7 +66,7 @@ public sealed partial class DeploymentTests
         Assert.Contains("runAsUser: 1654", Yaml);
         Assert.Contains("VOLUME /var/lib/dynamo", docker);
         Assert.Contains("mountPath: /var/lib/dynamo", Yaml);
-        Assert.Contains("EXPOSE 8098 9001", docker);
+        Assert.Contains("EXPOSE 8098 9001 8000", docker);
         foreach (var project in (string[])["src/Dynamo.Node", "src/Dynamo.Cli"])
         {
             Assert.Contains($"dotnet publish {project} -c Release", docker);

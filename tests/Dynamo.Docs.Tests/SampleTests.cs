@@ -14,6 +14,9 @@ public sealed partial class SampleTests(OneNode node) : IClassFixture<OneNode>
     // The addresses used in the samples, which are replaced with the test node's address.
     private const string Contact = "localhost:18098", AkkaContact = "127.0.0.1:18098";
 
+    // The AWS SDK would otherwise query the EC2 metadata service for its defaults.
+    static SampleTests() => Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
+
     public static TheoryData<Sample> Programs => [.. Sample.All().Where(static s => !IsWeb(s) && !IsSpec(s) && !s.IsTest)];
 
     public static TheoryData<Sample> Applications => [.. Sample.All().Where(IsWeb)];

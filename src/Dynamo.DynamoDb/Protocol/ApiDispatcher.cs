@@ -22,6 +22,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     private long _requests;
     private int _inFlight;
 
+    private string StoppingMessage => $"{service.Node.Self} is stopping; other nodes take requests.";
+
     public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
 
     public Task ProcessRequestAsync(HttpContext context)
@@ -56,7 +58,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             return;
         }
 
-        var reason = (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message ?? WhyUnavailable();
+        var reason = _isStopping ? StoppingMessage
+            : (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message ?? WhyUnavailable();
         await HttpResponses.Text(http, reason is null ? 200 : 503, reason ?? $"healthy: {service.Node.Self}")
             .ConfigureAwait(false);
     }
@@ -114,6 +117,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     // Load is shed before the body is read.
     private void Admit(int inFlight)
     {
+        if (_isStopping) throw ApiException.Unavailable(StoppingMessage);
         if (inFlight > options.MaxConcurrentRequests)
             throw ApiException.Throttling($"The node is serving {options.MaxConcurrentRequests} requests, its limit.");
         if (service.Node.Refusal() is { } overloaded) throw ApiException.From(overloaded);
@@ -121,7 +125,6 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 
     private string? WhyUnavailable()
     {
-        if (_isStopping) return $"{service.Node.Self} is stopping; other nodes take requests.";
         if (service.Node.View()?.Rings is not { } rings) return $"{service.Node.Self} is not running.";
         return rings.FormatLevel >= TransactionLimits.Level ? null
             : $"The DynamoDB API needs protocol level {TransactionLimits.Level}, and cannot be used until every member "
