@@ -75,7 +75,8 @@ internal sealed class InFlightConsistent : InFlightCalls
         var reserve = TimeSpan.FromTicks(Math.Min((RequestDeadline - Origin.At).Ticks / 5, Node.Settings.ReplicaTimeout.Ticks));
         var retryAt = result.Status == CallStatus.Done ? Now : Now + NextLockWait();
         if (result.Failure is not null) Result = result.Failure;
-        else if (retryAt + reserve > RequestDeadline) Result = Timeout();
+        else if (retryAt + reserve > RequestDeadline)
+            Result = Timeout() with { IsLocked = result.Status == CallStatus.Locked };
         else if (retryAt == Now) Write();
         else WakeAt(retryAt, Write);
     }

@@ -164,6 +164,9 @@ public sealed record Unavailable(QuorumKind Kind, int Needed, int Got, bool MayT
 /// <inheritdoc cref="Unavailable" path="/param"/>
 public sealed record TimedOut(QuorumKind Kind, int Needed, int Got, bool MayTakeEffect = false) : Outcome
 {
+    /// <summary>Whether a write gave up waiting for a transaction's lock. It is not sent to clients.</summary>
+    internal bool IsLocked { get; init; }
+
     public override string Sentence =>
         $"Timed out: {Kind.ToString().ToLowerInvariant()} requires {Needed} replicas, but only {Got} responded in time."
         + (MayTakeEffect ? " The write may still take effect." : "");

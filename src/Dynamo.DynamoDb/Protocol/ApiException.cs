@@ -55,6 +55,7 @@ internal sealed class ApiException(string code, string message, int status = 400
     public static ApiException From(Outcome outcome) => outcome switch
     {
         Overloaded => Throttling(outcome.Message),
+        TimedOut { IsLocked: true } => TransactionConflict(),
         Core.Unavailable { MayTakeEffect: false } or TimedOut { MayTakeEffect: false } or NotReady =>
             Unavailable(outcome.Message),
         Core.Unavailable or TimedOut => Internal(outcome.Message),

@@ -98,6 +98,7 @@ public sealed class ProtocolTests : SharedClusterTest
             (new NotReady("joining"), 503, "ServiceUnavailable"),
             (new Unavailable(QuorumKind.PW, 2, 1), 503, "ServiceUnavailable"),
             (new TimedOut(QuorumKind.PW, 2, 1), 503, "ServiceUnavailable"),
+            (new TimedOut(QuorumKind.PW, 2, 0) { IsLocked = true }, 400, "TransactionConflictException"),
             (new Unavailable(QuorumKind.PW, 2, 1, MayTakeEffect: true), 500, "InternalServerError"),
             (new TimedOut(QuorumKind.PW, 2, 1, MayTakeEffect: true), 500, "InternalServerError"),
         ];

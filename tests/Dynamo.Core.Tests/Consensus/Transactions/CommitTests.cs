@@ -54,7 +54,7 @@ public class CommitTests
         Assert.Equal("old", c.Read(c.Node(1), A));
         Assert.Equal([new(0, B, CancelReason.Conflict)], c.Expect<Canceled>(Commit(Put(B, "skew"))).Failures.ToArray());
         var impatient = Write("lost", key: A) with { Options = new PutOptions { Timeout = TimeSpan.FromMilliseconds(300) } };
-        Assert.False(c.Expect<TimedOut>(impatient).MayTakeEffect);
+        Assert.True(c.Expect<TimedOut>(impatient) is { MayTakeEffect: false, IsLocked: true });
         var waiting = c.Cluster.Begin(c.Node(2), Write("later", key: A));
         c.Run(0.3);
         Assert.Empty(waiting);
