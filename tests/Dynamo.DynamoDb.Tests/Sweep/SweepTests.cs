@@ -1,0 +1,306 @@
+using System.Text.Json;
+using Dynamo.Core;
+using Dynamo.Embedded;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>The tasks of the sweep, with other writes and faults at chosen moments.</summary>
+public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
+{
+    private static readonly long Now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+
+    private readonly SweptNode.SkippingClock _time = new();
+    private readonly SweepStore _store, _intercepted;
+    private readonly Catalog _catalog;
+    private Func<ClientRequest, Task<Outcome?>> _before = static _ => Task.FromResult<Outcome?>(null);
+    private TableDefinition _table = new(TestCluster.NewTableName(), $"{Guid.NewGuid():N}", new("pk", AttributeType.S), null);
+
+    public SweepTests(SweptNode node)
+    {
+        _store = new SweepStore(node.Port);
+        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)));
+        _catalog = new Catalog(node.Port, _time);
+    }
+
+    public Task InitializeAsync() => _catalog.Create(_table);
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Fact]
+    public async Task A_backfill_neither_undoes_a_concurrent_write_nor_revives_a_deleted_item()
+    {
+        var old = _table;
+        await Task.WhenAll(Put("changed", "red"), Put("deleted", "red"), Put("untouched", "red"));
+        var index = await AddIndex();
+        BeforeFirst(request => IsWriteOf(request, "changed"), () => Put("changed", "blue", old));
+        BeforeFirst(request => IsWriteOf(request, "deleted"), () => Write("deleted", null));
+
+        await Pass();
+
+        Assert.Equal(["changed", "untouched"], await Indexed(index));
+        Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!).Item);
+        Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+    }
+
+    [Fact]
+    public async Task A_pass_with_an_outdated_definition_keeps_the_terms_of_a_newer_index_and_does_not_activate_it()
+    {
+        await AddIndex();
+        BeforeFirst(static request => request is ScanRequest, async () =>
+        {
+            await AddIndex();
+            await Put("a", "red");
+        });
+
+        await Pass();
+
+        Assert.Equal(["a"], await Indexed(_table.Indexes[1]));
+        Assert.True((await _catalog.Describe(_table.Name)).Indexes[1].IsBackfilling);
+    }
+
+    [Fact]
+    public async Task The_next_pass_indexes_a_delayed_write_and_removes_the_terms_of_a_deleted_index()
+    {
+        var deleted = await AddIndex();
+        await Put("a", "red");
+        var old = _table;
+        var index = await AddIndex();
+        await Pass();
+        await Put("delayed", "red", old);
+        _table = await _catalog.Update(_table.Name, static table => table with { Indexes = table.Indexes[1..] });
+
+        _time.Skip(TimeSpan.FromMinutes(1));
+        await Pass();
+
+        Assert.Equal(["a", "delayed"], await Indexed(index));
+        Assert.Empty(await Indexed(deleted));
+    }
+
+    [Fact]
+    public async Task A_failed_pass_continues_from_its_checkpoint_and_counts_each_item_once()
+    {
+        await Task.WhenAll(Enumerable.Range(100, 300).Chunk(30).Select(async numbers =>
+        {
+            foreach (var i in numbers) await Put($"{i}", "red");
+        }));
+        await AddIndex();
+        var scans = new List<ScanCursor>();
+        _before = request =>
+        {
+            if (request is not ScanRequest scan) return Task.FromResult<Outcome?>(null);
+            scans.Add(scan.From);
+            _time.Skip(TimeSpan.FromSeconds(3));
+            return Task.FromResult<Outcome?>(scans.Count == 2 ? new NotReady("The node is stopping.") : null);
+        };
+
+        await Assert.ThrowsAsync<ApiException>(Pass);
+        Assert.True((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+        await Pass();
+
+        Assert.Equal(scans[1].Partition, scans[2].Partition);
+        Assert.Equal(scans[1].After.ToArray(), scans[2].After.ToArray());
+        var statistics = await TableStatistics.Read(_store.Node, _table);
+        Assert.Equal((300, 300 * "pk100vred".Length), (statistics.ItemCount, statistics.SizeBytes));
+        Assert.Equal(300, statistics.Of(_table.Indexes[0]).ItemCount);
+    }
+
+    [Fact]
+    public async Task A_pass_waits_for_the_claim_of_another_node_to_expire()
+    {
+        await AddIndex();
+        var key = SweepStore.ClaimKey(TablePass.Name, _table.Id);
+        var claim = await _store.CompareAndSet(key, default, new Value());
+        await Pass();
+        Assert.True((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+
+        await _store.CompareAndSet(key, claim!.Context, new Value(), TimeSpan.FromMilliseconds(1));
+
+        await Eventually("the index is active", async () =>
+        {
+            await Pass();
+            return !(await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling;
+        });
+    }
+
+    [Fact]
+    public async Task Passes_over_an_unchanged_table_become_rare()
+    {
+        var intervals = new List<double>();
+        for (var i = 0; i < 7; i++)
+        {
+            await Pass();
+            intervals.Add((await _store.ReadState(_table.Id)).Interval.TotalMinutes);
+            _time.Skip(SweepState.MaxInterval);
+        }
+
+        Assert.Equal(intervals.Order(), intervals);
+        Assert.Equal(360, intervals[^1]);
+    }
+
+    [Fact]
+    public async Task Only_items_that_have_expired_by_the_clusters_clock_are_deleted()
+    {
+        await EnableTimeToLive();
+        await Task.WhenAll(
+            Put("expired", Now - 60), Put("renewed", Now - 60), Put("tomorrow", Now + 86_400), Put("text", $"{Now - 60}"),
+            Put("six years ago", Now - (6 * 366 * 86_400)), Put("milliseconds", Now * 1000), Put("negative", -1L));
+        BeforeFirst(request => IsWriteOf(request, "renewed"), () => Put("renewed", Now + 86_400));
+        _time.Skip(TimeSpan.FromDays(30));
+
+        await Expire();
+
+        Assert.Equal(["milliseconds", "negative", "renewed", "six years ago", "text", "tomorrow"], await AllKeys());
+    }
+
+    [Fact]
+    public async Task No_item_is_deleted_after_the_time_to_live_has_been_disabled()
+    {
+        await EnableTimeToLive();
+        await Put("expired", Now - 60);
+        BeforeFirst(
+            request => request is GetRequest get && get.Key.Equals(KeyOf("expired")),
+            () => _catalog.Update(_table.Name, static table => table with { TimeToLive = null }));
+
+        await Expire();
+
+        Assert.Equal(["expired"], await AllKeys());
+    }
+
+    [Fact]
+    public async Task A_deleted_table_is_purged_twice_and_then_forgotten()
+    {
+        await Put("a", "red");
+        var deleted = await Delete();
+        await Purge(deleted);
+        Assert.Empty(await AllKeys());
+        await Put("delayed", "red");
+
+        _time.Skip(TimeSpan.FromHours(2));
+        await Purge(deleted);
+
+        Assert.Empty(await AllKeys());
+        Assert.DoesNotContain(deleted, await _catalog.ListDeleted());
+        Assert.Null(await _store.Read(SweepStore.StateKey(_table.Id)));
+    }
+
+    [Fact]
+    public async Task A_purge_stops_when_a_copy_brings_the_table_back()
+    {
+        var deleted = await Delete();
+        BeforeFirst(static request => request is ScanRequest, async () =>
+        {
+            await _catalog.Create(_table);
+            await Put("copied", "red");
+        });
+
+        await Purge(deleted);
+
+        Assert.Equal(["copied"], await AllKeys());
+    }
+
+    [Fact]
+    public async Task A_cluster_without_tables_gets_no_request_from_the_sweep()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = 8 });
+        var (requests, warnings) = (0, 0);
+        var port = SweptNode.Intercept(cluster.Nodes[0].Port, _ =>
+        {
+            requests++;
+            return Task.FromResult<Outcome?>(null);
+        });
+        using var stop = new CancellationTokenSource();
+        var sweep = new Sweeper(port, new Catalog(port, _time), _time, _ => warnings++).Run(stop.Token);
+
+        await Eventually("several polls have passed", () => _time.GetUtcNow() - DateTimeOffset.UtcNow > TimeSpan.FromMinutes(3));
+        await stop.CancelAsync();
+        await sweep;
+
+        Assert.Equal((0, 0), (requests, warnings));
+    }
+
+    [Fact]
+    public async Task A_slow_scan_of_a_sparse_local_index_ends_its_page_at_a_position_from_which_it_continues()
+    {
+        await Task.WhenAll(Put("a", 1L), Put("b", "red"), Put("c", 1L));
+        var index = new IndexDefinition("local", 1, IsLocal: true, [_table.PartitionKey], [new("v", AttributeType.S)]);
+        var service = new DynamoDbService(_store.Node, _time, NullLogger.Instance, TimeSpan.FromMinutes(10));
+        await using var response = new Utf8JsonWriter(Stream.Null);
+        List<Item> found = [];
+        Item? start = null;
+
+        // Each of the first two pages ends at an item that the index omits.
+        for (var page = 0; page < 3; page++)
+        {
+            var call = new ApiCall(service, new RequestReader(JsonElement.Parse("{}")), response);
+            _time.Skip(TimeSpan.FromMinutes(6));
+            var source = new IndexSource(call, _table, index, isConsistent: false);
+            found.AddRange(await source.Scan(new Segment(0, 1), start, 10).ToListAsync());
+            start = source.StoppedAt;
+            Assert.Equal(page < 2, start is not null && IndexTerms.TermOf(index, start) is not null);
+        }
+
+        Assert.Equal([ItemOf("b", "red")], found);
+    }
+
+    private static Item ItemOf(string pk, object value) => Item.Empty.With("pk", AttributeValue.Of(pk))
+        .With("v", value is long number ? AttributeValue.Of(Number.Of(number)) : AttributeValue.Of((string)value));
+
+    private Key KeyOf(string pk) => _table.KeyOfItem(ItemOf(pk, ""));
+
+    private bool IsWriteOf(ClientRequest request, string pk) =>
+        request is ConsistentWriteRequest write && write.Key.Equals(KeyOf(pk));
+
+    private Task Put(string pk, object value, TableDefinition? definition = null) =>
+        Write(pk, StoredItem.Encode(definition ?? _table, ItemOf(pk, value)));
+
+    private async Task Write(string pk, Value? value) => Assert.IsType<Stored>(await _store.Node.Execute(
+        new ConsistentWriteRequest(KeyOf(pk), value, WriteCondition.None, new() { Timeout = DefaultLimit }) { MayWriteTables = true }));
+
+    // Runs an action just before the sweep's first request that matches.
+    private void BeforeFirst(Func<ClientRequest, bool> matches, Func<Task> action)
+    {
+        var (earlier, runs) = (_before, 0);
+        _before = async request =>
+        {
+            if (matches(request) && Interlocked.Increment(ref runs) == 1) await action();
+            return await earlier(request);
+        };
+    }
+
+    private async Task<IndexDefinition> AddIndex()
+    {
+        var id = _table.LastIndexId + 1;
+        var index = new IndexDefinition($"index{id}", id, IsLocal: false, [new("v", AttributeType.S)], []) { IsBackfilling = true };
+        _table = await _catalog.Update(_table.Name, table => table with { Indexes = table.Indexes.Add(index), LastIndexId = id });
+        return index;
+    }
+
+    private async Task EnableTimeToLive() => _table =
+        await _catalog.Update(_table.Name, static table => table with { TimeToLive = new("v", 1), LastIndexId = 1 });
+
+    private async Task<DeletedTable> Delete()
+    {
+        await _catalog.Delete(_table.Name);
+        return (await _catalog.ListDeleted()).Single(table => table.Id == _table.Id);
+    }
+
+    private Task Pass() => new TablePass(_intercepted, _catalog, _time).Run(_table, default);
+
+    private async Task Expire() => await new ItemExpiry(_intercepted, _catalog, _time).Run(_table, _table.TimeToLive!, default);
+
+    private Task Purge(DeletedTable table) => new TablePurge(_intercepted, _catalog, _time).Run(table, default);
+
+    private async Task<IEnumerable<string>> Indexed(IndexDefinition index)
+    {
+        var page = await Candidates.Find(_store.Node, IndexTerms.RangeOf(_table, index, new Segment(0, 1)), 100, DefaultLimit);
+        return page.Places.Select(place => Candidates.KeyOf(_table, place).NameText.TrimEnd('/')).Order(StringComparer.Ordinal);
+    }
+
+    private async Task<IEnumerable<string>> AllKeys()
+    {
+        var request = new ScanRequest(_table.Bucket, default, new PartitionId(_store.Node.Ring.PartitionCount - 1), 100);
+        var items = await Pages.Scan(_store.Node, request).ToListAsync();
+        return items.Select(static item => StoredItem.Of(item.Found).Item["pk"]!.Value.AsString()).Order(StringComparer.Ordinal);
+    }
+}
