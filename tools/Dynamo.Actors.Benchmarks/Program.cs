@@ -4,6 +4,7 @@ using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Actors.Benchmarks.Peers;
+using Dynamo.Actors.Benchmarks.Tables;
 using Dynamo.Actors.Benchmarks.Transactions;
 using Dynamo.Actors.Benchmarks.Watching;
 
@@ -12,6 +13,7 @@ using Dynamo.Actors.Benchmarks.Watching;
 //   client-bench  a measured load through Dynamo.Client
 //   consistent    a session of compare-and-set and linearizable reads, on Dynamo or on etcd
 //   transactions  a session of transfers and range reads, on Dynamo or on etcd
+//   dynamodb      a session of item operations, queries and scans through the DynamoDB API
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
 //   watch         a session of loads on a watched bucket
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
@@ -33,6 +35,8 @@ try
             return await ConsistentBench.Run(arguments);
         case "transactions":
             return await TransactionsBench.Run(arguments);
+        case "dynamodb":
+            return await TablesBench.Run(arguments);
         case "peers":
             return await PeersBench.Run(arguments);
         case "watch":
@@ -55,6 +59,7 @@ catch (UsageException wrong)
           {ClientBench.Usage}
           {ConsistentBench.Usage}
           {TransactionsBench.Usage}
+          {TablesBench.Usage}
           {PeersBench.Usage}
           {WatchBench.Usage}
           {DataTypesBench.Usage}

@@ -27,6 +27,7 @@ internal sealed class BenchCommand : RootCommand
 
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
         The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
+        The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:
@@ -116,8 +117,8 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int?> _keys = new("--keys")
     {
-        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth, and 10000 "
-            + "in the workloads of compare that have plain 100-byte values.",
+        Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth and "
+            + "dynamodb-pages, and 10000 in dynamodb-items and the workloads of compare with plain 100-byte values.",
         HelpName = "N",
     };
 

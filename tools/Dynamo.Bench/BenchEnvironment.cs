@@ -68,6 +68,9 @@ internal sealed record BenchEnvironment
     /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>
     public IReadOnlyList<string> NodeSettings { get; init; } = [];
 
+    /// <summary>Whether the nodes serve the DynamoDB API.</summary>
+    public bool ServesDynamoDb { get; init; }
+
     /// <summary>The path of the <c>dotnet</c> executable.</summary>
     public string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";
 

@@ -35,6 +35,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
           ./build.sh chaos --consistent --minutes 5         check that the keys of a consistent bucket type are linearizable
           ./build.sh chaos --transactions --minutes 5       check that bank transfers keep the total and are strictly serializable
+          ./build.sh chaos --dynamodb --minutes 5           the same through the AWS SDK, with conditional writes and indexes
           ./build.sh chaos --watch                          also check that a mirror fed by a watch equals the store
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
@@ -59,6 +60,11 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _transactions = new("--transactions")
     {
         Description = "Run bank transfers as transactions, and also kill their coordinators.",
+    };
+
+    private readonly Option<bool> _dynamoDb = new("--dynamodb")
+    {
+        Description = "Run transfers and conditional writes through the AWS SDK, and compare each index with its table.",
     };
 
     private readonly Option<bool> _watch = new("--watch")
@@ -96,7 +102,7 @@ internal sealed class ChaosCommand : RootCommand
     public ChaosCommand()
         : base("Inject faults into node processes under load and check that no data is lost.")
     {
-        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _transactions, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
+        foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _transactions, _dynamoDb, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -122,7 +128,7 @@ internal sealed class ChaosCommand : RootCommand
             var report = parse.GetValue(_setTest)
                 ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
                 : parse.GetValue(_consistent) ? await ConsistentRun.Run(options, bed, place.Path, Log, cancel.Token)
-                : parse.GetValue(_transactions) ? await BankRun.Run(options, bed, place.Path, Log, cancel.Token)
+                : parse.GetValue(_transactions) || options.DynamoDb ? await BankRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : await ChaosRun.Run(options, bed, place.Path, Log, cancel.Token);
             await File.WriteAllTextAsync(Path.Combine(options.Histories, "report.json"), report.ToJson(), CancellationToken.None);
             if (options.Json) Console.WriteLine(report.ToJson());
@@ -161,7 +167,7 @@ internal sealed class ChaosCommand : RootCommand
     {
         var (minutes, nodes, adds) = (parse.GetValue(_minutes), parse.GetValue(_nodes), parse.GetValue(_adds));
         var (linked, consistent) = (parse.GetValue(_linked), parse.GetValue(_consistent));
-        var transactions = parse.GetValue(_transactions);
+        var transactions = parse.GetValue(_transactions) || parse.GetValue(_dynamoDb);
         var names = parse.GetValue(_faults)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // "stop" is an alias.
         error = (minutes is < 0.5 or > 240 || double.IsNaN(minutes)) ? "--minutes must be 0.5 to 240."
@@ -172,11 +178,11 @@ internal sealed class ChaosCommand : RootCommand
             : consistent && (linked || parse.GetValue(_setTest) || parse.GetValue(_longValues) > 0)
                 ? "--consistent cannot be combined with --linked, --set-test or --long-values."
             : transactions && (consistent || linked || parse.GetValue(_setTest) || parse.GetValue(_watch) || parse.GetValue(_longValues) > 0)
-                ? "--transactions cannot be combined with --consistent, --linked, --set-test, --watch or --long-values."
+                ? "--transactions and --dynamodb cannot be combined with --consistent, --linked, --set-test, --watch or --long-values."
             : parse.GetValue(_watch) && (linked || parse.GetValue(_setTest))
                 ? "--watch cannot be combined with --linked or --set-test."
             : !consistent && !transactions && names?.Any(static n => IsSame(ClockSkewFault.Name, n)) == true
-                ? $"The fault {ClockSkewFault.Name} needs --consistent or --transactions."
+                ? $"The fault {ClockSkewFault.Name} needs --consistent, --transactions or --dynamodb."
             : names is [] ? "--faults requires at least one fault."
             : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"Unknown fault {unknown}; --help lists them."
             : linked && parse.GetValue(_setTest) ? "--set-test cannot be combined with --linked."
@@ -195,6 +201,7 @@ internal sealed class ChaosCommand : RootCommand
             LinkedNodes = linked ? LinkedNodes : 0,
             Seed = seed,
             Faults = [.. Fault.All.Where(f => names?.Any(n => IsSame(f.Name, n)) ?? ((linked || !f.Link) && (consistent || transactions || !f.Clock)))],
+            DynamoDb = parse.GetValue(_dynamoDb),
             Watch = parse.GetValue(_watch),
             Increments = parse.GetValue(_increments),
             Histories = Directory.CreateDirectory(folder).FullName,

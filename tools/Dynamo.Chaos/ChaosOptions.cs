@@ -32,6 +32,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether to check that mirrors which are fed by watches equal the store.</summary>
     public bool Watch { get; init; }
 
+    /// <summary>Whether the transfers and other clients use the DynamoDB API.</summary>
+    public bool DynamoDb { get; init; }
+
     /// <summary>The directory for histories, logs and the report.</summary>
     public required string Histories { get; init; }
 

@@ -80,6 +80,9 @@ internal sealed class Fleet : IDisposable
     /// <summary>Additional settings for the nodes that start from now on, as <c>key=value</c>.</summary>
     public IReadOnlyList<string> Settings { get; set; } = [];
 
+    /// <summary>Whether the nodes that start from now on serve the DynamoDB API.</summary>
+    public bool ServesDynamoDb { get; set; }
+
     /// <summary>The offset of each node's wall clock from its next start on.</summary>
     public TimeSpan[] ClockOffsets { get; }
 
@@ -317,6 +320,7 @@ internal sealed class Fleet : IDisposable
             "dynamo.tombstones.reap-after=5s",
             "dynamo.anti-entropy.round=30s",
             "dynamo.anti-entropy.after-return=5s",
+            .. ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
             .. Settings,
         ];
         return [_program, .. LaunchedProcess.NodeArguments(settings)];

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Dynamo.Cli.Copy;
+using Dynamo.Cli.Copy.Tables;
 using Dynamo.Cli.Http;
 using Dynamo.Storage;
 
@@ -7,20 +8,25 @@ namespace Dynamo.Cli.Commands;
 
 internal sealed class CopyCommand
 {
-    private const string Summary = "Copy buckets from Riak, another cluster or a backup, while both sides are online.";
+    private const string Summary = "Copy buckets and tables from Riak, DynamoDB, another cluster or a backup.";
 
     private const string Details = """
         Copies bucket types, properties, values with their siblings, metadata, index terms and links, counters,
-        sets and maps. Writes made by clients of the target are preserved. Run it again to copy later changes.
+        sets and maps, and tables with their indexes, TTL settings and tags. Both sides can stay online: writes made
+        by clients of the target are preserved. Run it again to copy later changes.
         It is safe to interrupt with Ctrl-C: the next run continues. Keys are copied one by one, so a transaction that
         runs meanwhile may be copied in part.
 
         Progress is recorded in a checkpoint (notes) file, ./dynamo-copy.notes by default. Keep it until the last run.
         Copying a backup into the cluster it was taken from restores keys that were deleted since.
 
+        For a DynamoDB endpoint, the credentials come only from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
+        AWS_SESSION_TOKEN.
+
         Examples:
           dynamo copy --from http://riak:8098 --type sets --type maps
           dynamo copy --from http://old:8098 --to http://new:8098 --bucket carts --rate 500
+          dynamo copy --from dynamodb+https://dynamodb.eu-west-1.amazonaws.com --table orders
           dynamo copy --from /var/backups/shop --bucket carts    from a backup of all nodes
           dynamo copy --from http://old:8098 --dry-run           count the keys
           dynamo copy --from http://old:8098 --deletes           the last run, after writes have stopped
@@ -28,7 +34,7 @@ internal sealed class CopyCommand
 
         Exit codes:
           0  everything was copied and read back; with --verify, there are no differences
-          1  some keys or buckets were not copied, do not exist, or differ; each is named
+          1  some keys, buckets or tables were not copied, do not exist, or differ; each is named
           2  the options are invalid, or the checkpoint does not match the source and the target
           3  the source or the target is unreachable; run it again
           4  the source or the target is temporarily unavailable; run it again
@@ -41,7 +47,7 @@ internal sealed class CopyCommand
 
     private readonly Option<string> _from = new("--from")
     {
-        Description = "The URL of any node of the source, or a directory with backups.",
+        Description = "The URL of any node of the source, dynamodb+URL for DynamoDB, or a directory with backups.",
         Required = true,
         HelpName = "URL|DIR",
     };
@@ -65,6 +71,12 @@ internal sealed class CopyCommand
 
     private readonly Option<string[]> _buckets =
         Valued<string[]>("--bucket", "BUCKET", "Copy this bucket. Repeatable. Default: all buckets.");
+
+    private readonly Option<string[]> _tables = Valued<string[]>(
+        "--table", "TABLE", "Copy this table. Repeatable. Default: all tables, unless --type or --bucket is given.");
+
+    private readonly Option<string?> _region = Valued<string?>(
+        "--from-region", "REGION", "Sign requests to DynamoDB for this region. Default: from the URL, then AWS_REGION.");
 
     private readonly Option<int?> _rate =
         Valued<int?>("--rate", "KEYS", "Write, or verify, at most this many keys per second. Default: no limit.");
@@ -102,13 +114,15 @@ internal sealed class CopyCommand
         var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
-            _keyFile,
+            _keyFile, _tables, _region,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
         {
             if (result.GetValue(_rate) < 1) result.AddError("--rate must be 1 or more.");
             if (result.GetValue(_parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
+            if (result.GetValue(_tables)?.Any(static name => name.Length is < 3 or > 255) == true)
+                result.AddError("--table must be a table's name, of 3 to 255 characters.");
             if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Trim(notes.Value).Length == 0)
                 result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
@@ -120,51 +134,94 @@ internal sealed class CopyCommand
 
     private async Task<int> Run(ParseResult parse, CancellationToken cancel)
     {
+        var from = Files.Trim(parse.GetValue(_from)!);
+        var options = new CopyOptions
+        {
+            Types = parse.GetValue(_types) ?? [],
+            Buckets = parse.GetValue(_buckets) ?? [],
+            Tables = parse.GetValue(_tables) ?? [],
+            Deletes = parse.GetValue(_deletes),
+            IsDryRun = parse.GetValue(_dryRun),
+            Rate = parse.GetValue(_rate),
+        };
+        var report = new CopyReport(_session.Terminal, _session.WantsJson(parse), options.IsDryRun);
+        await (DynamoDbEndpoint.Parse(from, parse.GetValue(_region), _session.Terminal) is { } endpoint
+            ? FromDynamoDb(parse, endpoint, options, report, cancel)
+            : FromStore(parse, from, options, report, cancel));
+        return report.IsSuccess ? ExitCode.Success : ExitCode.Failure;
+    }
+
+    private async Task FromStore(
+        ParseResult parse, string from, CopyOptions selection, CopyReport report, CancellationToken cancel)
+    {
+        Reject(parse, $"applies only to DynamoDB, whose URL starts with {DynamoDbEndpoint.Prefix}", _region);
         var sources = new CopySources(
             _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
             parse.GetValue(_allowStale), Retry)
         {
             KeyFile = parse.KeyFile(_keyFile),
         };
-        using var source = await sources.Open(Files.Trim(parse.GetValue(_from)!), cancel);
-        if (parse.GetValue(_sourceId) is not null && source is not RiakSource)
-            throw new CommandFailure(ExitCode.Usage, "--source-id applies only to Riak. Omit it.");
+        using var source = await sources.Open(from, cancel);
+        if (source is RiakSource) Reject(parse, "does not apply to Riak", _tables);
+        else Reject(parse, "applies only to Riak", _sourceId);
+        using var target = await OpenTarget(parse, cancel);
+        var options = selection with { IsOwnBackup = IsOwnBackup(source, target.Reader) };
+        report.Print($"From {source.Name} to {target.Reader.Name}.");
+        foreach (var remark in source.Remarks(options)) report.Print(remark);
+        if (parse.GetValue(_verify))
+        {
+            await new CopyVerifier(source, target, options, report).Run(cancel);
+            return;
+        }
+
+        if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
+        await Copy(parse, options, report, async (notes, path) =>
+        {
+            await new CheckpointValidator(notes, path, source, target, report)
+                .Validate(parse.GetValue(_sourceId), options.Deletes, cancel);
+            await new CopyRun(source, target, notes, options, report).Run(cancel);
+        });
+    }
+
+    private async Task FromDynamoDb(
+        ParseResult parse, DynamoDbEndpoint endpoint, CopyOptions options, CopyReport report, CancellationToken cancel)
+    {
+        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId);
+        using var source = new DynamoDbSource(
+            endpoint, endpoint.CreateClient(_sourceAccess.Read(parse), _session.Terminal), Retry);
+        using var target = await OpenTarget(parse, cancel);
+        report.Print($"From {source.Name} to {target.Reader.Name}.");
+        if (parse.GetValue(_verify))
+        {
+            report.SummarizeVerification(await new TableVerifier(source, target, options, report).Run(cancel));
+            return;
+        }
+
+        await Copy(parse, options, report, (notes, path) =>
+        {
+            CheckpointValidator.ValidateImport(notes, path, source.Id, target);
+            return new TableCopier(source, new(target, notes, options, report), CopyRun.NextNumber(notes)).Run(cancel);
+        });
+    }
+
+    private Task<CopyTarget> OpenTarget(ParseResult parse, CancellationToken cancel)
+    {
         var access = _session.Access(parse);
         var node = new NodeClient(parse.GetValue(_to) ?? parse.GetValue(_session.Url)!, access)
         {
             Advice = "--to can name any other node of the target.",
         };
-        using var target = await CopyTarget.Open(node, access, Retry, cancel);
-        var options = new CopyOptions
-        {
-            Types = parse.GetValue(_types) ?? [],
-            Buckets = parse.GetValue(_buckets) ?? [],
-            Deletes = parse.GetValue(_deletes),
-            IsDryRun = parse.GetValue(_dryRun),
-            IsOwnBackup = IsOwnBackup(source, target.Reader),
-            Rate = parse.GetValue(_rate),
-        };
-        var report = new CopyReport(_session.Terminal, _session.WantsJson(parse), options.IsDryRun);
-        report.Print($"From {source.Name} to {target.Reader.Name}.");
-        foreach (var remark in source.Remarks(options)) report.Print(remark);
-        if (parse.GetValue(_verify)) await new CopyVerifier(source, target, options, report).Run(cancel);
-        else await Copy(parse, source, target, options, report, cancel);
-        return report.IsSuccess ? ExitCode.Success : ExitCode.Failure;
+        return CopyTarget.Open(node, access, Retry, cancel);
     }
 
-    private async Task Copy(
-        ParseResult parse, ICopySource source, CopyTarget target, CopyOptions options, CopyReport report,
-        CancellationToken cancel)
+    private async Task Copy(ParseResult parse, CopyOptions options, CopyReport report, Func<CopyNotes, string, Task> run)
     {
-        if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
         var path = options.IsDryRun || options.IsOwnBackup
             ? CopyNotes.Temporary : Files.Trim(parse.GetValue(_notes)!);
         using var notes = OpenNotes(path, parse.KeyFile(_keyFile));
         try
         {
-            await new CheckpointValidator(notes, path, source, target, report)
-                .Validate(parse.GetValue(_sourceId), options.Deletes, cancel);
-            await new CopyRun(source, target, notes, options, report).Run(cancel);
+            await run(notes, path);
         }
         catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
         {
@@ -172,6 +229,12 @@ internal sealed class CopyCommand
         }
 
         report.Summarize();
+    }
+
+    private static void Reject(ParseResult parse, string reason, params Option[] options)
+    {
+        if (Array.Find(options, option => parse.GetResult(option) is { Implicit: false }) is { } given)
+            throw new CommandFailure(ExitCode.Usage, $"{given.Name} {reason}. Omit it.");
     }
 
     // A rebuilt cluster has the id of the original. Where store ids are unavailable, the cluster id has to decide.

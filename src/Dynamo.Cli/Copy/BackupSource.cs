@@ -171,7 +171,8 @@ internal sealed class BackupSource : ICopySource
         _ => $"{Math.Max(0, (int)age.TotalSeconds)} s",
     };
 
-    private static JsonObject ToJson(BucketProperties properties)
+    /// <summary>Returns properties as the HTTP API does.</summary>
+    public static JsonObject ToJson(BucketProperties properties)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(bytes))

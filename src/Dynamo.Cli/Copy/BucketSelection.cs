@@ -11,12 +11,16 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
     /// <summary>Returns the selected bucket types.</summary>
     public async Task<IReadOnlyList<CopyType>> Types(CancellationToken cancel)
     {
+        if (!options.IncludesBuckets) return [];
         var types = await source.Types(options.Types, cancel);
         _hasTypes = types.Any(static type => type.Name != TypedBucket.Default || type.IsConfigured == true);
         if (source is DynamoSource && options.Buckets.Count == 0 && types.Any(static t => t.ConfiguredBuckets is null))
             report.Print(
                 "The source's version cannot list buckets that have properties but no keys. Name them with --bucket.");
-        return [.. types.Where(type => type.IsActive || options.Buckets.Count == 0 || options.Types.Count > 0)];
+
+        // Tables are copied as tables. The other buckets of their type hold state that belongs to one cluster.
+        return [.. types.Where(type => type.Name != TableType.Name
+            && (type.IsActive || options.Buckets.Count == 0 || options.Types.Count > 0))];
     }
 
     /// <summary>Returns the selected buckets of an active type.</summary>
@@ -56,7 +60,7 @@ internal sealed class BucketSelection(ICopySource source, CopyOptions options, C
     {
         foreach (var name in options.Buckets.Except(_found))
             report.Fail(name, "The source has no keys or properties in such a bucket. Check --bucket and --type.");
-        if (options.Buckets.Count == 0 && _found.Count == 0 && !_hasTypes)
+        if (options is { IncludesBuckets: true, Buckets.Count: 0 } && _found.Count == 0 && !_hasTypes)
             report.Fail("--from", $"No keys or properties were found in {source.Name}. Check --from and --type.");
     }
 }

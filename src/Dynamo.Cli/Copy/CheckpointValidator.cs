@@ -35,10 +35,7 @@ internal sealed class CheckpointValidator(
                 && id.StartsWith(RiakSource.IdOf(""), StringComparison.Ordinal)
                 ? $"If it is the same Riak cluster, pass --source-id {id[RiakSource.IdOf("").Length..]}. Otherwise name"
                 : "Name";
-            throw new CommandFailure(
-                ExitCode.Usage,
-                $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. "
-                + $"{remedy} another file with --notes.");
+            throw OtherCopy(path, recorded, pair, remedy);
         }
 
         if (source is not RiakSource) CheckDynamoSource(deletes);
@@ -46,6 +43,20 @@ internal sealed class CheckpointValidator(
         if (source is RiakSource known) Record(SourceMembers, known.Members);
         checkpoint.Keep(Pair, pair);
     }
+
+    /// <summary>Validates the checkpoint of an import of tables, and records both sides.</summary>
+    /// <remarks>The entries of a table are dropped when it is created, so a rebuilt target needs no repair.</remarks>
+    /// <exception cref="CommandFailure">The checkpoint must not be used for this run.</exception>
+    public static void ValidateImport(CopyNotes checkpoint, string path, string sourceId, CopyTarget target)
+    {
+        var pair = $"{sourceId} > {target.Reader.Id}";
+        if (checkpoint.GetSetting(Pair) is { } recorded && recorded != pair) throw OtherCopy(path, recorded, pair, "Name");
+        checkpoint.Keep(Pair, pair);
+    }
+
+    private static CommandFailure OtherCopy(string path, string recorded, string pair, string remedy) => new(
+        ExitCode.Usage,
+        $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. {remedy} another file with --notes.");
 
     // Riak has no cluster id. It is the same cluster as long as it shares a member with an earlier run.
     private void Identify(RiakSource riak, string? named, string? recorded)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Copy;
 
@@ -10,6 +11,15 @@ internal sealed record CopyOptions
 
     /// <summary>The buckets; empty for all.</summary>
     public IReadOnlyList<string> Buckets { get; init; } = [];
+
+    /// <summary>The tables; empty for all.</summary>
+    public IReadOnlyList<string> Tables { get; init; } = [];
+
+    /// <summary>Whether any bucket is selected. Naming only tables excludes them.</summary>
+    public bool IncludesBuckets => Tables.Count == 0 || Types.Count + Buckets.Count > 0;
+
+    /// <summary>Whether any table is selected. Naming only other types or buckets excludes them.</summary>
+    public bool IncludesTables => Tables.Count > 0 || Types.Count + Buckets.Count == 0 || Types.Contains(TableType.Name);
 
     /// <summary>Whether to delete copied keys that the source no longer has.</summary>
     public bool Deletes { get; init; }

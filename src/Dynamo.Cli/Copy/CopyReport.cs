@@ -68,7 +68,8 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         {
             if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
             _refreshed = Stopwatch.GetTimestamp();
-            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far, {Number(tally.Brought)} copied";
+            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far"
+                + (tally.IsVerification ? "" : $", {Number(tally.Brought)} copied");
             _hasProgressLine = terminal.IsInteractive;
             if (_hasProgressLine) terminal.Text.Write($"\r{line}\e[K");
             else terminal.Error.WriteLine(line);
@@ -95,6 +96,10 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         if (isJson) terminal.Json(result);
         Print($"{result.Type}/{result.Bucket}: {Count(result.Keys, "key")}, {Count(result.Different, "difference")}");
     }
+
+    /// <summary>Prints the totals of a verification.</summary>
+    public void SummarizeVerification(long keys) =>
+        Print($"{Count(keys, "key")} compared: {(IsSuccess ? "no differences" : Count(Failures, "difference"))}.");
 
     /// <summary>Prints the totals of a copy.</summary>
     public void Summarize()
@@ -186,6 +191,8 @@ internal sealed class CopyTally(CopyBucket bucket)
 
     /// <summary>The reason why the bucket is incomplete, apart from individual keys; "" if it is not.</summary>
     public string Error { get; private set; } = "";
+
+    internal bool IsVerification { get; init; }
 
     internal bool IsComplete { get; private set; } = true;
 

@@ -1,10 +1,11 @@
 using System.Globalization;
+using Dynamo.Cli.Copy.Tables;
 using Dynamo.Core;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Copy;
 
-/// <summary>One run of a copy: bucket types, then each bucket's properties, keys and deletes.</summary>
+/// <summary>One run of a copy: bucket types, then each bucket's properties, keys and deletes, then tables.</summary>
 internal sealed class CopyRun
 {
     private const int BatchKeys = 256;
@@ -24,15 +25,21 @@ internal sealed class CopyRun
     {
         (_source, _checkpoint, _options, _report) = (source, checkpoint, options, report);
         _target = target;
-
-        // The time keeps run numbers increasing even if the checkpoint is lost.
-        var last = long.Parse(checkpoint.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
-        _run = Math.Max(last + 1, CopyClock.Now.Microseconds);
-        checkpoint.Keep("run", _run.ToString(CultureInfo.InvariantCulture));
+        _run = NextNumber(checkpoint);
         _checkpointed = checkpoint.Buckets().ToLookup(CopyBucket.Of);
         _lister = new SourceLister(source);
         _properties = new PropertyCopier(source, target, checkpoint, options, report);
         _keys = new KeyCopier(source, target, checkpoint, options, report, _run);
+    }
+
+    /// <summary>Records the start of a run, and returns its number.</summary>
+    public static long NextNumber(CopyNotes checkpoint)
+    {
+        // The time keeps run numbers increasing even if the checkpoint is lost.
+        var last = long.Parse(checkpoint.GetSetting("run") ?? "0", CultureInfo.InvariantCulture);
+        var number = Math.Max(last + 1, CopyClock.Now.Microseconds);
+        checkpoint.Keep("run", number.ToString(CultureInfo.InvariantCulture));
+        return number;
     }
 
     /// <summary>Copies everything that the options select.</summary>
@@ -54,6 +61,8 @@ internal sealed class CopyRun
             await CheckGroups(type, cancel);
         }
 
+        if (_options.IncludesTables && _source is not RiakSource)
+            await new TableCopier(new StoredTables(_source), new(_target, _checkpoint, _options, _report), _run).Run(cancel);
         selection.ReportUnmatched();
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Copy.Tables;
 using Dynamo.Core;
 using Dynamo.Storage;
 
@@ -30,15 +31,16 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         }
 
         // Riak cannot list its types.
-        if (options is { Types.Count: 0, Buckets.Count: 0 } && source is not RiakSource)
+        if (options is { Types.Count: 0, Buckets.Count: 0, Tables.Count: 0 } && source is not RiakSource)
         {
-            foreach (var name in target.Types.Keys.Except(types.Select(static type => type.Name)))
+            foreach (var name in target.Types.Keys.Except(types.Select(static type => type.Name).Append(TableType.Name)))
                 report.Fail(name, "the bucket type exists only in the target.");
         }
 
+        if (options.IncludesTables && source is not RiakSource)
+            _keys += await new TableVerifier(new StoredTables(source), target, options, report).Run(cancel);
         _selection.ReportUnmatched();
-        report.Print($"{CopyReport.Count(_keys, "key")} compared: "
-            + (report.IsSuccess ? "no differences." : $"{CopyReport.Count(report.Failures, "difference")}."));
+        report.SummarizeVerification(_keys);
     }
 
     // Returns the target's type if both are active, so that their buckets can be compared.

@@ -30,7 +30,12 @@ internal static class VersionReplacement
         if (sibling is { IsTombstone: false, ExpiresAt: 0 } && ctx.Node.Properties(key.Bucket).Ttl is not null)
             return new BadRequest("The value never expires, but would get the bucket's TTL. Set ttl=0 during the copy.");
         var options = new PutOptions { Ttl = TtlOf(sibling, ctx.Options.Time.GetUtcNow()) };
-        var write = new ConsistentWriteRequest(key, sibling.Value, WriteCondition.Absent, options);
+
+        // The route requires the administer permission, and the command encodes items as the DynamoDB API does.
+        var write = new ConsistentWriteRequest(key, sibling.Value, WriteCondition.Absent, options)
+        {
+            MayWriteTables = true,
+        };
         if (expected == 0) return await ctx.Node.Execute(write).ConfigureAwait(false);
         return await ctx.Node.Execute(new GetRequest(key, GetOptions.None)).ConfigureAwait(false) switch
         {

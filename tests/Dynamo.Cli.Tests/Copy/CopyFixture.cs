@@ -33,7 +33,7 @@ public abstract class CopyFixture : IAsyncLifetime
 
     /// <summary>Starts a cluster with empty stores. Clusters with the same name and size have the same id.</summary>
     protected async Task<EmbeddedCluster> Start(
-        string name, int nodes = 1, bool onDisk = false, NodeSettings? settings = null)
+        string name, int nodes = 1, bool onDisk = false, NodeSettings? settings = null, bool servesTables = false)
     {
         var data = PathOf(Path.GetRandomFileName());
         var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
@@ -42,6 +42,7 @@ public abstract class CopyFixture : IAsyncLifetime
             Nodes = nodes,
             Partitions = 8,
             HttpPort = 0,
+            DynamoDbPort = servesTables ? 0 : null,
             DataFolder = onDisk ? data : null,
             Settings = settings ?? NodeSettings.Standard,
         });

@@ -36,6 +36,9 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>The HTTP URLs of the initial members, comma-separated.</summary>
     public string Urls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.Url));
 
+    /// <summary>The DynamoDB endpoints of the initial members, comma-separated.</summary>
+    public string DynamoDbUrls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.DynamoDbUrl));
+
     /// <summary>Starts nodes and waits until each reaches all others.</summary>
     /// <param name="env">The run's settings.</param>
     /// <param name="nodes">The number of initial members.</param>
@@ -77,6 +80,7 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
             $"dynamo.storage.folder={Path.Combine(_folder, Testbed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
             $"dynamo.cluster.name={_name}", .. _place.NodeSettings,
         ];
+        if (_place.ServesDynamoDb) settings.AddRange(_bed.DynamoDbSettings(node));
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(
             Testbed.NameOf(node), _place,

@@ -76,6 +76,16 @@ internal sealed record Scenario(
             Schedule = Schedule.SingleRound,
         },
         new(
+            "dynamodb-items", false, "PutItem and GetItem of 1 KB, beside three etcd members", DynamoDbScenario.Items)
+        {
+            SkipReason = static () => EtcdCluster.IsInstalled ? null : "etcd is not on the PATH.",
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new("dynamodb-pages", false, "Query and Scan in tables of 100,000 and 1,000,000 items", DynamoDbScenario.Pages)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
             WatchScenario.Round),
         new(
@@ -182,6 +192,7 @@ internal sealed record Scenario(
            select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), Sample.OpsPerSecond),
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
+        .. DynamoDbScenario.Comparisons,
         .. WatchScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
     ];

@@ -21,6 +21,9 @@ internal abstract class Testbed : IDisposable
     /// <summary>Returns a node's Akka.Remote port.</summary>
     public abstract int RemotePort(int node);
 
+    /// <summary>Returns the port of a node's DynamoDB API.</summary>
+    public virtual int DynamoDbPort(int node) => 8000;
+
     /// <summary>Creates an HTTP handler that connects from the clients' network.</summary>
     public virtual SocketsHttpHandler HttpHandler() => new();
 
@@ -29,6 +32,12 @@ internal abstract class Testbed : IDisposable
 
     /// <summary>A node's URL.</summary>
     public string Url(int node) => $"http://{Host(node)}:{HttpPort(node)}";
+
+    /// <summary>Returns a node's DynamoDB endpoint.</summary>
+    public string DynamoDbUrl(int node) => $"http://{Host(node)}:{DynamoDbPort(node)}";
+
+    /// <summary>Returns the settings that make a node serve <see cref="DynamoDbUrl"/>.</summary>
+    public string[] DynamoDbSettings(int node) => [$"dynamo.dynamodb.port={DynamoDbPort(node)}"];
 
     /// <summary>A node's name.</summary>
     public static string NameOf(int node) => $"node{node + 1}";
@@ -41,7 +50,7 @@ internal abstract class Testbed : IDisposable
 /// <summary>Runs all nodes on 127.0.0.1. It needs no privileges but cannot inject network faults.</summary>
 internal sealed class LoopbackTestbed(int nodes) : Testbed
 {
-    private readonly int[] _ports = FreePorts.Next(2 * nodes);
+    private readonly int[] _ports = FreePorts.Next(3 * nodes);
 
     public override string Description => "on 127.0.0.1";
 
@@ -50,6 +59,8 @@ internal sealed class LoopbackTestbed(int nodes) : Testbed
     public override int HttpPort(int node) => _ports[node];
 
     public override int RemotePort(int node) => _ports[nodes + node];
+
+    public override int DynamoDbPort(int node) => _ports[(2 * nodes) + node];
 
     public override string[] Command(int? node, params string[] command) => command;
 }

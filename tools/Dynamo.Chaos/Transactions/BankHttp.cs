@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
@@ -10,64 +9,39 @@ using Dynamo.Simulation.Serializability;
 
 namespace Dynamo.Chaos.Transactions;
 
-/// <summary>Sends snapshot reads and transactions over HTTP, and records them. Thread-safe.</summary>
+/// <summary>Accounts in a consistent bucket, accessed through the HTTP API.</summary>
 /// <remarks>A value is the id of its transaction, a space, and the balance.</remarks>
-internal sealed class BankHttp(Fleet fleet) : IDisposable
+internal sealed class BankHttp(Fleet fleet) : Bank
 {
-    public static readonly string[] Accounts = [.. Enumerable.Range(0, 20).Select(static number => $"a{number}")];
-
     private const string Bucket = "bank";
 
     private readonly HttpClient _http = new(fleet.Testbed.HttpHandler()) { Timeout = TimeSpan.FromSeconds(12) };
-    private readonly long _started = Stopwatch.GetTimestamp();
-    private readonly List<MapOperation> _history = [];
-    private readonly List<(int Node, MapOperation Commit)> _withoutToken = [];
     private readonly SortedSet<string> _unexpected = new(StringComparer.Ordinal);
-    private long _lastId, _commitLatency;
 
-    /// <summary>The microseconds since this object was created.</summary>
-    public long Now => (long)Stopwatch.GetElapsedTime(_started).TotalMicroseconds;
+    public override IEnumerable<string> UnexpectedResponses => _unexpected;
 
-    /// <summary>The operations that have ended. Read it only while no request is in flight.</summary>
-    public IReadOnlyList<MapOperation> History => _history;
+    public override Task Create(CancellationToken cancel) =>
+        fleet.MakeType(RegisterHttp.BucketType, """{"consistent":true}""", cancel, needsActivation: false);
 
-    /// <summary>The distinct responses that no fault explains, such as a 400.</summary>
-    public IEnumerable<string> UnexpectedResponses => _unexpected;
+    public override void Dispose() => _http.Dispose();
 
-    /// <summary>The duration of the latest successful commit.</summary>
-    public TimeSpan CommitLatency => TimeSpan.FromMicroseconds(Volatile.Read(ref _commitLatency));
-
-    /// <summary>Returns the commits without a token that are in flight at a node.</summary>
-    public List<MapOperation> CommitsWithoutToken(int node)
+    protected override async Task<(MapOperation Read, string[] Contexts)> SendRead(int node, MapOperation read)
     {
-        lock (_withoutToken) return [.. _withoutToken.Where(item => item.Node == node).Select(static item => item.Commit)];
-    }
-
-    /// <summary>Returns an operation that begins now.</summary>
-    public MapOperation Begin(IEnumerable<KeyAccess> accesses) =>
-        new() { Id = Interlocked.Increment(ref _lastId), Accesses = [.. accesses], Began = Now };
-
-    /// <summary>Reads accounts at one instant, and returns the result with the context of each account.</summary>
-    public async Task<(MapOperation Read, string[] Contexts)> Read(int node, string[] accounts)
-    {
-        var read = Begin(accounts.Select(static account => new KeyAccess(account, AccessKind.Get)));
-        var (outcome, response) = await Post(node, "snapshot", new() { ["keys"] = new JsonArray([.. accounts.Select(KeyOf)]) });
-        if (outcome != RegisterOutcome.Ok) return (Record(read with { Outcome = outcome }), []);
+        var keys = new JsonArray([.. read.Accesses.Select(static get => KeyOf(get.Key))]);
+        var (outcome, response) = await Post(node, "snapshot", new() { ["keys"] = keys });
+        if (outcome != RegisterOutcome.Ok) return (read with { Outcome = outcome }, []);
         JsonElement[] items = [.. response.GetProperty("items").EnumerateArray()];
-        read = read with { Outcome = outcome, Accesses = [.. read.Accesses.Select((access, i) => WithValue(access, items[i]))] };
-        return (Record(read), [.. items.Select(static item => item.GetProperty("context").GetString()!)]);
+        read = read with { Outcome = outcome, Accesses = [.. read.Accesses.Zip(items, WithValue)] };
+        return (read, [.. items.Select(static item => item.GetProperty("context").GetString()!)]);
     }
 
-    /// <summary>Sends a commit of conditional puts once, and returns its outcome.</summary>
-    public async Task<RegisterOutcome> Commit(int node, MapOperation commit, string[] contexts, bool hasToken)
+    protected override async Task<MapOperation> SendCommit(
+        int node, MapOperation commit, string[] contexts, string? token)
     {
         var body = new JsonObject { ["actions"] = new JsonArray([.. commit.Accesses.Zip(contexts, ActionOf)]) };
-        if (hasToken) body["token"] = $"transfer-{commit.Transaction}";
-        else lock (_withoutToken) _withoutToken.Add((node, commit));
+        if (token is not null) body["token"] = token;
         var (outcome, response) = await Post(node, "transaction", body);
-        lock (_withoutToken) _withoutToken.Remove((node, commit));
-        if (outcome == RegisterOutcome.Ok) Volatile.Write(ref _commitLatency, Now - commit.Began);
-        return Record(commit with { Outcome = outcome, Accesses = [.. commit.Accesses.Select(ResultOf)] }).Outcome;
+        return commit with { Outcome = outcome, Accesses = [.. commit.Accesses.Select(ResultOf)] };
 
         JsonNode ActionOf(KeyAccess put, string context)
         {
@@ -90,8 +64,6 @@ internal sealed class BankHttp(Fleet fleet) : IDisposable
         };
     }
 
-    public void Dispose() => _http.Dispose();
-
     private static JsonNode KeyOf(string account) => new JsonObject { ["bucket"] = Bucket, ["key"] = account };
 
     private static KeyAccess WithValue(KeyAccess get, JsonElement item) =>
@@ -102,13 +74,6 @@ internal sealed class BankHttp(Fleet fleet) : IDisposable
     private static long VersionOf(JsonElement item) => Number(item.GetProperty("version").GetString()!);
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
-
-    private MapOperation Record(MapOperation operation)
-    {
-        var ended = operation with { Ended = Now };
-        lock (_history) _history.Add(ended);
-        return ended;
-    }
 
     private async Task<(RegisterOutcome Outcome, JsonElement Body)> Post(int node, string endpoint, JsonObject body)
     {

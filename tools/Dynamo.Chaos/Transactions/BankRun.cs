@@ -2,6 +2,7 @@ using System.Text.Json;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
+using Dynamo.Chaos.Tables;
 using Dynamo.Core;
 
 namespace Dynamo.Chaos.Transactions;
@@ -18,23 +19,25 @@ internal static class BankRun
     {
         using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
         fleet.Engine = options.Engine;
+        fleet.ServesDynamoDb = options.DynamoDb;
         var choices = Fault.Possible(options.Faults, fleet, log);
         for (var node = 0; node < fleet.Count; node++) fleet.Start(node);
         await fleet.WhenConnected(cancel);
-        await fleet.MakeType(RegisterHttp.BucketType, """{"consistent":true}""", cancel, needsActivation: false);
-        using var http = new BankHttp(fleet);
-        await UseEveryAccount(http, fleet.Count, new Prng(options.Seed), cancel);
+        using Bank bank = options.DynamoDb ? new TableBank(fleet) : new BankHttp(fleet);
+        await bank.Create(cancel);
+        await UseEveryAccount(bank, fleet.Count, new Prng(options.Seed), cancel);
 
         // Every run begins with a killed coordinator, so that even a short one measures the recovery.
         var kills = new List<CoordinatorKill>();
         var killCoordinator = new FaultChoice(
-            CoordinatorKillFault.Name, "", (_, random) => new CoordinatorKillFault(http, random.Below(fleet.Count), kills), Times: 4);
+            CoordinatorKillFault.Name, "", (_, random) => new CoordinatorKillFault(bank, random.Below(fleet.Count), kills), Times: 4);
         var nemesis = new Nemesis(fleet, [killCoordinator, .. choices], options.Seed, log) { First = killCoordinator };
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var load = Task.WhenAll(Enumerable.Range(0, Clients)
-            .Select(i => new BankClient(http, fleet.Count, new Prng(options.Seed + 1_000 + (ulong)i), usesTokens: i % 2 == 0))
+            .Select(i => new BankClient(bank, fleet.Count, new Prng(options.Seed + 1_000 + (ulong)i), usesTokens: i % 2 == 0))
             .Select(client => client.Run(stop.Token))
-            .Append(Audit(http, fleet.Count, new Prng(options.Seed + 2_000), stop.Token)));
+            .Append(bank.RunOtherClients(options, stop.Token))
+            .Append(Audit(bank, fleet.Count, new Prng(options.Seed + 2_000), stop.Token)));
         try
         {
             await nemesis.Run(TimeSpan.FromMinutes(options.Minutes), cancel);
@@ -49,7 +52,8 @@ internal static class BankRun
         List<string> findings = [.. nemesis.Findings];
         try
         {
-            await UseEveryAccount(http, fleet.Count, new Prng(options.Seed + 3_000), cancel);
+            await UseEveryAccount(bank, fleet.Count, new Prng(options.Seed + 3_000), cancel);
+            findings.AddRange(await bank.CheckOtherClients(options, log, cancel));
         }
         catch (ChaosException timeout)
         {
@@ -61,38 +65,38 @@ internal static class BankRun
                 findings.Add($"{Testbed.NameOf(node)} ended with exit code {code}.");
         await File.WriteAllLinesAsync(
             Path.Combine(options.Histories, "transactions.jsonl"),
-            http.History.Select(static operation => JsonSerializer.Serialize(operation, ConsistentReport.HistoryFormat)),
+            bank.History.Select(static operation => JsonSerializer.Serialize(operation, ConsistentReport.HistoryFormat)),
             cancel);
-        var report = BankReport.Of(http.History, BankHttp.Accounts, kills);
+        var report = BankReport.Of(bank.History, Bank.Accounts, kills);
         return report with
         {
             Seed = options.Seed,
             Where = bed.Description,
             Faults = [.. nemesis.Windows.Select(static window => window.Kind)],
-            Findings = [.. report.Findings, .. findings, .. http.UnexpectedResponses.Take(10)],
+            Findings = [.. report.Findings, .. findings, .. bank.UnexpectedResponses.Take(10)],
         };
     }
 
     // Reads begin at a fixed rate, so that the share of failures does not depend on how fast a read fails.
-    private static async Task Audit(BankHttp http, int nodes, Prng random, CancellationToken stop)
+    private static async Task Audit(Bank bank, int nodes, Prng random, CancellationToken stop)
     {
         var reads = new List<Task>();
         while (!stop.IsCancellationRequested)
         {
-            reads.Add(http.Read(random.Below(nodes), BankHttp.Accounts));
+            reads.Add(bank.Read(random.Below(nodes), Bank.Accounts));
             await Task.Delay(AuditPeriod, CancellationToken.None);
         }
 
         await Task.WhenAll(reads);
     }
 
-    private static async Task UseEveryAccount(BankHttp http, int nodes, Prng random, CancellationToken cancel)
+    private static async Task UseEveryAccount(Bank bank, int nodes, Prng random, CancellationToken cancel)
     {
-        var client = new BankClient(http, nodes, random, usesTokens: true);
+        var client = new BankClient(bank, nodes, random, usesTokens: true);
         for (var node = 0; node < nodes; node++)
         {
             await Fleet.Until(
-                () => client.Transfer(node, BankHttp.Accounts),
+                () => client.Transfer(node, Bank.Accounts),
                 $"without faults, a transfer between all accounts still fails at {Testbed.NameOf(node)}", cancel);
         }
     }

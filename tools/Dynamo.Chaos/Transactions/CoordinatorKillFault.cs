@@ -5,10 +5,10 @@ using Dynamo.Simulation.Serializability;
 namespace Dynamo.Chaos.Transactions;
 
 /// <summary>Kills a node while it coordinates commits, and keeps it down for longer than their keys may stay locked.</summary>
-/// <param name="http">The clients' connection.</param>
+/// <param name="bank">The clients' connection.</param>
 /// <param name="node">The node to kill.</param>
 /// <param name="kills">Receives the kill.</param>
-internal sealed class CoordinatorKillFault(BankHttp http, int node, ICollection<CoordinatorKill> kills) : Fault
+internal sealed class CoordinatorKillFault(Bank bank, int node, ICollection<CoordinatorKill> kills) : Fault
 {
     public const string Name = "kill-coordinator";
 
@@ -27,13 +27,13 @@ internal sealed class CoordinatorKillFault(BankHttp http, int node, ICollection<
         await Fleet.Until(
             async () =>
             {
-                if (http.CommitsWithoutToken(node) is not [var commit, ..]) return false;
-                var wait = TimeSpan.FromMicroseconds(commit.Began - http.Now) + (http.CommitLatency / 2);
+                if (bank.CommitsWithoutToken(node) is not [var commit, ..]) return false;
+                var wait = TimeSpan.FromMicroseconds(commit.Began - bank.Now) + (bank.CommitLatency / 2);
                 if (wait > TimeSpan.Zero) await Task.Delay(wait, cancel);
-                return http.CommitsWithoutToken(node).Contains(commit);
+                return bank.CommitsWithoutToken(node).Contains(commit);
             },
             $"no commit has been in flight at {Names([node])}", cancel);
-        var at = http.Now;
+        var at = bank.Now;
         await _kill.Begin(fleet, cancel);
         kills.Add(new CoordinatorKill(at));
     }

@@ -1,0 +1,86 @@
+using System.Text.Json;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+
+namespace Dynamo.Cli.Copy.Tables;
+
+/// <summary>Compares and applies the parts of a table's definition that a client can set.</summary>
+/// <remarks>Ids and the progress of backfills belong to one cluster, and are left out.</remarks>
+internal static class CopiedSettings
+{
+    /// <summary>Returns a string that is equal for tables with the same settings.</summary>
+    public static string Digest(TableDefinition table) => JsonSerializer.Serialize(Describe(table));
+
+    /// <summary>Describes each setting that differs.</summary>
+    public static IEnumerable<string> Differences(TableDefinition source, TableDefinition target)
+    {
+        var (expected, actual) = (Describe(source), Describe(target));
+        return from name in expected.Keys.Union(actual.Keys)
+               let inSource = expected.GetValueOrDefault(name, "absent")
+               let inTarget = actual.GetValueOrDefault(name, "absent")
+               where inSource != inTarget
+               select TerminalText.Escape($"{name} is {inSource} in the source, {inTarget} in the target.");
+    }
+
+    /// <summary>Returns the target's definition with the source's settings, as UpdateTable would leave it.</summary>
+    public static TableDefinition Apply(TableDefinition source, TableDefinition target)
+    {
+        // The target's items lack the terms of a new index, so it gets a new id and the target backfills it.
+        var lastId = target.LastIndexId;
+        var indexes = new List<IndexDefinition>();
+        foreach (var index in source.Indexes)
+        {
+            indexes.Add(target.FindIndex(index.Name) is { } existing && SchemaOf(existing) == SchemaOf(index)
+                ? existing with { Throughput = index.Throughput }
+                : index with { Id = ++lastId, IsBackfilling = true });
+        }
+
+        var timeToLive = source.TimeToLive is not { } ttl ? null
+            : ttl.Attribute == target.TimeToLive?.Attribute ? target.TimeToLive
+            : ttl with { IndexId = ++lastId };
+        return target with
+        {
+            Indexes = [.. indexes],
+            TimeToLive = timeToLive,
+            LastIndexId = lastId,
+            SchemaVersion = target.SchemaVersion + 1,
+            IsDeletionProtected = source.IsDeletionProtected,
+            Tags = source.Tags,
+            Settings = source.Settings,
+        };
+    }
+
+    private static SortedDictionary<string, string> Describe(TableDefinition table)
+    {
+        var settings = new SortedDictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["the key"] = Format(table.Keys),
+            ["deletion protection"] = table.IsDeletionProtected ? "on" : "off",
+            ["the billing mode"] = table.Settings.IsOnDemand ? "PAY_PER_REQUEST" : "PROVISIONED",
+            ["the capacity"] = Format(table.Settings.Throughput),
+            ["the table class"] = table.Settings.TableClass ?? "STANDARD",
+        };
+        if (table.Settings.KmsKey is { } key) settings["the KMS key"] = $"'{key}'";
+        if (table.TimeToLive is { } ttl) settings["the TTL attribute"] = $"'{ttl.Attribute}'";
+        foreach (var (name, value) in table.Tags) settings[$"the tag {name}"] = $"'{value}'";
+        foreach (var index in table.Indexes)
+        {
+            settings[$"the index {index.Name}"] = SchemaOf(index);
+            if (!index.Throughput.IsEmpty) settings[$"the capacity of the index {index.Name}"] = Format(index.Throughput);
+        }
+
+        return settings;
+    }
+
+    private static string SchemaOf(IndexDefinition index) =>
+        $"{(index.IsLocal ? "local" : "global")} on {Format(index.PartitionKeys)} {Format(index.SortKeys)} projecting "
+        + string.Join(' ', index.NonKeyAttributes.Order(StringComparer.Ordinal).Prepend($"{index.Projection}"));
+
+    private static string Format(IEnumerable<KeyAttribute> keys) =>
+        $"({string.Join(", ", keys.Select(static key => $"{key.Name}:{key.Type}"))})";
+
+    private static string Format(Throughput throughput) =>
+        $"{Format(throughput.Provisioned)} provisioned, {Format(throughput.Maximum)} at most, {Format(throughput.Warm)} warm";
+
+    private static string Format(Units? units) => $"{units?.Read ?? 0}/{units?.Write ?? 0}";
+}

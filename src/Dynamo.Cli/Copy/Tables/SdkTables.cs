@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Amazon.DynamoDBv2;
+using Dynamo.DynamoDb;
+using ProjectionType = Dynamo.DynamoDb.ProjectionType;
+using Sdk = Amazon.DynamoDBv2.Model;
+
+namespace Dynamo.Cli.Copy.Tables;
+
+/// <summary>Converts the AWS SDK's description of a table into a definition.</summary>
+internal static class SdkTables
+{
+    /// <summary>Returns the definition. Warm throughput is left out, because DynamoDB raises it with the load.</summary>
+    public static TableDefinition DefinitionOf(
+        Sdk.TableDescription table, Sdk.TimeToLiveDescription? timeToLive, IEnumerable<Sdk.Tag> tags, string region)
+    {
+        var isOnDemand = table.BillingModeSummary?.BillingMode == BillingMode.PAY_PER_REQUEST;
+        var indexes = new List<IndexDefinition>();
+        foreach (var index in table.LocalSecondaryIndexes ?? [])
+            indexes.Add(IndexOf(index.IndexName, isLocal: true, index.KeySchema, index.Projection));
+        foreach (var index in (table.GlobalSecondaryIndexes ?? []).Where(static i => i.IndexStatus != IndexStatus.DELETING))
+        {
+            indexes.Add(IndexOf(index.IndexName, isLocal: false, index.KeySchema, index.Projection) with
+            {
+                Throughput = ThroughputOf(isOnDemand, index.ProvisionedThroughput, index.OnDemandThroughput),
+            });
+        }
+
+        var sortKey = KeysOf(table.KeySchema, KeyType.RANGE) is [var sort] ? sort : (KeyAttribute?)null;
+        var expires = timeToLive?.TimeToLiveStatus?.Value is "ENABLED" or "ENABLING";
+        return new TableDefinition(table.TableName, IdOf(table), KeysOf(table.KeySchema, KeyType.HASH)[0], sortKey)
+        {
+            Indexes = [.. indexes],
+            TimeToLive = expires ? new TimeToLiveDefinition(timeToLive!.AttributeName, indexes.Count + 1) : null,
+            LastIndexId = indexes.Count + (expires ? 1 : 0),
+            IsDeletionProtected = table.DeletionProtectionEnabled == true,
+            CreatedAt = table.CreationDateTime?.ToUniversalTime() ?? DateTime.UtcNow,
+            Region = region,
+            Tags = tags.ToImmutableSortedDictionary(
+                static tag => tag.Key, static tag => tag.Value ?? "", StringComparer.Ordinal),
+            Settings = new TableSettings
+            {
+                IsOnDemand = isOnDemand,
+                Throughput = ThroughputOf(isOnDemand, table.ProvisionedThroughput, table.OnDemandThroughput),
+                TableClass = table.TableClassSummary?.TableClass?.Value,
+                KmsKey = table.SSEDescription?.KMSMasterKeyArn,
+            },
+        };
+
+        IndexDefinition IndexOf(string name, bool isLocal, List<Sdk.KeySchemaElement> keys, Sdk.Projection projection) =>
+            new(name, indexes.Count + 1, isLocal, KeysOf(keys, KeyType.HASH), KeysOf(keys, KeyType.RANGE))
+            {
+                Projection = projection.ProjectionType?.Value switch
+                {
+                    "ALL" => ProjectionType.All,
+                    "INCLUDE" => ProjectionType.Include,
+                    _ => ProjectionType.KeysOnly,
+                },
+                NonKeyAttributes = [.. projection.NonKeyAttributes ?? []],
+            };
+
+        ImmutableArray<KeyAttribute> KeysOf(List<Sdk.KeySchemaElement> schema, KeyType type) =>
+        [
+            .. from key in schema
+               where key.KeyType == type
+               join attribute in table.AttributeDefinitions on key.AttributeName equals attribute.AttributeName
+               select new KeyAttribute(key.AttributeName, Enum.Parse<AttributeType>(attribute.AttributeType.Value)),
+        ];
+    }
+
+    /// <summary>Returns the features of a table that have no counterpart.</summary>
+    public static IEnumerable<string> Unsupported(Sdk.TableDescription table)
+    {
+        if (table.StreamSpecification?.StreamEnabled == true) yield return "its stream";
+        if (table.Replicas is { Count: > 0 }) yield return "its global table replicas";
+    }
+
+    // Emulators may report no id.
+    private static string IdOf(Sdk.TableDescription table) => Guid.TryParse(table.TableId, out var id)
+        ? id.ToString()
+        : DefinitionCopier.DeriveId($"{table.TableArn} {table.CreationDateTime?.ToUniversalTime():O}");
+
+    private static Throughput ThroughputOf(
+        bool isOnDemand, Sdk.ProvisionedThroughputDescription? provisioned, Sdk.OnDemandThroughput? maximum) =>
+        isOnDemand
+            ? new Throughput(Maximum: maximum is null ? null : new(maximum.MaxReadRequestUnits, maximum.MaxWriteRequestUnits))
+            : new Throughput(provisioned is null ? null : new(provisioned.ReadCapacityUnits, provisioned.WriteCapacityUnits));
+}

@@ -1,0 +1,131 @@
+using System.Text.Json;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+using Dynamo.Storage;
+
+namespace Dynamo.Cli.Copy.Tables;
+
+/// <summary>The target, checkpoint and options that all steps of a copy of tables share.</summary>
+internal sealed record TableRun(CopyTarget Target, CopyNotes Checkpoint, CopyOptions Options, CopyReport Report)
+{
+    public KeyRateLimit Rate { get; } = new(Options.Rate);
+}
+
+/// <summary>Copies tables: for each, its definition, its items and then its deletes.</summary>
+/// <param name="source">The source.</param>
+/// <param name="run">The target, checkpoint and options.</param>
+/// <param name="number">The number of this run, above that of every earlier one.</param>
+internal sealed class TableCopier(ITableSource source, TableRun run, long number)
+{
+    private const int BatchItems = 64, ConcurrentBatches = 4;
+
+    private readonly DefinitionCopier _definitions = new(run);
+    private readonly TableSelection _selection = new(source, run.Options, run.Report);
+    private readonly StoredTables _target = new(run.Target.Reader);
+
+    /// <summary>Copies the tables that the options select.</summary>
+    /// <exception cref="CommandFailure">The source or the target has become unreachable.</exception>
+    public async Task Run(CancellationToken cancel)
+    {
+        var names = await _selection.ForEach(table => run.Options.IsDryRun ? Count(table, cancel) : Copy(table, cancel), cancel);
+        if (names is not null && run.Options is { Deletes: true, Tables.Count: 0 })
+            await _selection.Try("tables", () => ReportDeletedTables(names, cancel));
+    }
+
+    private async Task Count(TableDefinition table, CancellationToken cancel)
+    {
+        await _definitions.Find(table, cancel);
+        var tally = Begin(table);
+        await foreach (var page in source.Scan(table, position: null, cancel)) Listed(page, tally);
+        run.Report.End(tally);
+    }
+
+    private async Task Copy(TableDefinition table, CancellationToken cancel)
+    {
+        var copy = await _definitions.Copy(table, cancel);
+        var tally = Begin(table);
+        var note = $"{DefinitionCopier.NotePrefix(copy)}scan";
+        var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");
+
+        // The last run must see every item, so it does not continue a scan that began while writes were allowed.
+        if (pass is not null && pass.Deletes == run.Options.Deletes)
+            run.Report.Print($"{TableSelection.Subject(table.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
+        else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0);
+
+        run.Checkpoint.Forget(note);
+        Save(pass);
+        var items = new ItemCopier(run, copy, tally, pass.Number);
+        await foreach (var page in source.Scan(table, pass.Position, cancel))
+        {
+            Listed(page, tally);
+            await InBatches(page.Items.Chunk(BatchItems), items.Copy, cancel);
+
+            // The position never passes an item that was not copied, so the next run tries that item again.
+            if (tally is { IsComplete: true, NotTaken: 0 })
+                Save(pass with { Position = page.Position, Items = pass.Items + tally.Keys });
+        }
+
+        run.Checkpoint.Forget(note);
+
+        // If the scan is incomplete, an item that it lacks has not necessarily been deleted.
+        if (tally.IsComplete)
+        {
+            if (run.Options.Deletes) await InBatches(DefinitionCopier.Unseen(run.Checkpoint, copy, pass.Number), items.Delete, cancel);
+            tally.Gone = run.Checkpoint.CountUnseen(DefinitionCopier.AnyKeyOf(copy), pass.Number);
+        }
+
+        if ((await _target.Describe(copy.Name, cancel))?.Id != copy.Id)
+            tally.Fail(DynamoError.Precondition("The table was deleted in the target during the copy."));
+        run.Report.End(tally);
+
+        void Save(Pass progress)
+        {
+            if (progress.Position is not null) run.Checkpoint.Keep(note, JsonSerializer.Serialize(progress));
+        }
+    }
+
+    // A table may hold items that applications wrote in the target, so only an operator deletes it.
+    private async Task ReportDeletedTables(IReadOnlyList<string> inSource, CancellationToken cancel)
+    {
+        foreach (var name in (await _target.Tables(cancel)).Except(inSource))
+        {
+            if (await _target.Describe(name, cancel) is not { } table || !_definitions.WasCopied(table)) continue;
+            run.Report.Fail(
+                TableSelection.Subject(name),
+                "The source no longer has this table. A copy never deletes a table: use DeleteTable in the target.");
+        }
+    }
+
+    private CopyTally Begin(TableDefinition table)
+    {
+        var tally = new CopyTally(TableSelection.BucketOf(table.Name)) { LeftOut = source.Unsupported(table.Name) };
+        run.Report.Begin(tally);
+        return tally;
+    }
+
+    private void Listed(ItemPage page, CopyTally tally)
+    {
+        tally.Listed(page.Items.Count);
+        foreach (var error in page.Errors) run.Report.Fail(TableSelection.Subject(tally.Bucket), error);
+        if (page.Errors.Count > 0 && tally.IsComplete) tally.Fail(DynamoError.Precondition("It was not read completely."));
+        run.Report.Refresh();
+    }
+
+    private Task InBatches<T>(
+        IEnumerable<IReadOnlyList<T>> batches, Func<IReadOnlyList<T>, CancellationToken, Task> process,
+        CancellationToken cancel) =>
+        Parallel.ForEachAsync(
+            batches, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentBatches, CancellationToken = cancel },
+            async (batch, token) =>
+            {
+                await process(batch, token);
+                run.Report.Refresh();
+            });
+
+    /// <summary>The progress of one scan of a table, which may span several runs.</summary>
+    /// <param name="Number">The number of the run that began it.</param>
+    /// <param name="Deletes">Whether that run had <c>--deletes</c>.</param>
+    /// <param name="Position">The position up to which every item has been copied.</param>
+    /// <param name="Items">The number of those items.</param>
+    private sealed record Pass(long Number, bool Deletes, string? Position, long Items);
+}

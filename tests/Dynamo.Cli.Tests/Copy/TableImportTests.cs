@@ -1,0 +1,108 @@
+using System.Net.Http.Headers;
+using System.Text.Json.Nodes;
+using Dynamo.Cli.Copy.Tables;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+
+namespace Dynamo.Cli.Tests.Copy;
+
+/// <summary>Imports from a DynamoDB endpoint, which is that of another embedded cluster.</summary>
+[Trait("Speed", "Slow")]
+public sealed class TableImportTests : TableCopyFixture
+{
+    [Fact]
+    public async Task An_import_retries_throttling_continues_where_it_failed_and_is_verified()
+    {
+        var (source, target) = (await StartWithTables("old"), await StartWithTables("new"));
+        await CreateFilled(source);
+        var errors = new Queue<string?>([null, "ProvisionedThroughputExceededException", null, "AccessDeniedException"]);
+        await using var proxy = await StartProxy(source.DynamoDbUrl, errors);
+        var from = proxy.Urls.Single();
+
+        Assert.Contains("AccessDeniedException", Exits(1, await Import(from, target)).Error);
+        Assert.Equal("1=open 2=open", await States(target));
+        Assert.Contains("missing in the target", Exits(1, await Import(from, target, "--verify")).Error);
+        var resumed = Exits(0, await Import(from, target)).Text;
+        Assert.Contains("continuing after 2 items.\ntable/orders: 1 key, 1 copied, 0 unchanged\n", resumed);
+        await AssertFilled(target, await FirstItem(source));
+        Exits(0, await Import(from, target, "--verify"));
+
+        // The last run starts again, because the items of the interrupted scan may have changed since.
+        errors.Enqueue(null);
+        errors.Enqueue("AccessDeniedException");
+        Exits(1, await Import(from, target));
+        await Put(source, 1, "paid");
+        await Sdk(source).DeleteItemAsync(Orders, KeyOf(2));
+        Assert.Contains("2 keys, 1 copied, 1 unchanged; 1 deleted", Exits(0, await Import(from, target, "--deletes")).Text);
+        Exits(0, await Import(from, target, "--verify"));
+
+        // The checkpoint must not make a run skip the items of a table that was deleted in the target.
+        await Sdk(target).DeleteTableAsync(Orders);
+        Exits(0, await Import(from, target));
+        Assert.Equal("1=paid 3=open", await States(target, "by-state"));
+        Assert.Contains("checkpoint of another copy", Exits(2, await Import(source.DynamoDbUrl, target)).Error);
+    }
+
+    [Fact]
+    public async Task An_import_needs_an_endpoint_credentials_and_tables()
+    {
+        var cluster = await StartWithTables("empty");
+        var endpoint = cluster.DynamoDbUrl;
+
+        Assert.Contains("must name the endpoint", Exits(2, await Import("", cluster)).Error);
+        var withPassword = Exits(2, await Import(endpoint.Replace("//", "//ann:secret@", StringComparison.Ordinal), cluster));
+        Assert.DoesNotContain("secret", withPassword.Error);
+        Assert.Contains("--bucket does not apply", Exits(2, await Import(endpoint, cluster, "--bucket", "b")).Error);
+        Assert.Contains("No tables were found", Exits(1, await Import(endpoint, cluster)).Error);
+        Assert.Contains("No tables were found", Exits(1, await Import(endpoint, cluster, "--verify")).Error);
+        var anonymous = await ToolRun.With(
+            new() { ["AWS_ACCESS_KEY_ID"] = "" }, "copy", "--from", $"dynamodb+{endpoint}", "--url", cluster["node1"].Url);
+        Assert.StartsWith("Set AWS_ACCESS_KEY_ID", Exits(2, anonymous).Error);
+    }
+
+    [Theory]
+    [InlineData("https://dynamodb.eu-west-1.amazonaws.com", null, "eu-west-1")]
+    [InlineData("https://vpce-1a.dynamodb.us-east-2.vpce.amazonaws.com", null, "us-east-2")]
+    [InlineData("https://dynamodb.eu-west-1.amazonaws.com", "given", "given")]
+    [InlineData("http://localhost:8000", null, "variable")]
+    public void The_region_comes_from_the_option_then_the_host_then_the_environment(
+        string url, string? option, string expected)
+    {
+        var terminal = new Terminal(Stream.Null, TextWriter.Null, interactive: false) { Environment = static _ => "variable" };
+
+        Assert.Equal(expected, DynamoDbEndpoint.Parse($"dynamodb+{url}", option, terminal)!.Region);
+    }
+
+    // Forwards requests, but limits a scan to one item per page. Each scan takes the next error; null is none.
+    private static async Task<WebApplication> StartProxy(string endpoint, Queue<string?> errors)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
+        var proxy = builder.Build();
+        proxy.Run(async http =>
+        {
+            var operation = http.Request.Headers["X-Amz-Target"].ToString();
+            var body = (await JsonNode.ParseAsync(http.Request.Body))!;
+            http.Response.ContentType = http.Request.ContentType;
+            if (operation.EndsWith(".Scan", StringComparison.Ordinal))
+            {
+                body["Limit"] = 1;
+                if (errors.TryDequeue(out var error) && error is not null)
+                {
+                    http.Response.StatusCode = 400;
+                    await http.Response.WriteAsync($$"""{"__type":"{{error}}","message":"{{error}}"}""");
+                    return;
+                }
+            }
+
+            using var client = new HttpClient { DefaultRequestHeaders = { { "X-Amz-Target", operation } } };
+            using var content = new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/x-amz-json-1.0"));
+            using var response = await client.PostAsync(endpoint, content);
+            http.Response.StatusCode = (int)response.StatusCode;
+            await response.Content.CopyToAsync(http.Response.Body);
+        });
+        await proxy.StartAsync();
+        return proxy;
+    }
+}

@@ -1,0 +1,129 @@
+using Amazon.DynamoDBv2;
+using Amazon.DynamoDBv2.Model;
+using Dynamo.Chaos.Beds;
+
+namespace Dynamo.Chaos.Tables;
+
+/// <summary>Compares scans and queries of every index with a scan of the idle table, through every node.</summary>
+internal sealed class IndexCheck(SdkConnections sdk)
+{
+    private const int PageItems = 200;
+
+    /// <summary>Describes the first difference between an index's items and its table's; null for none.</summary>
+    public static string? Compare(IEnumerable<SdkItem> table, IEnumerable<SdkItem> index)
+    {
+        var expected = table.Where(static item => item.ContainsKey(ChaosTable.Writer)).Select(Format).ToHashSet();
+        foreach (var item in index.Select(Format))
+            if (!expected.Remove(item)) return $"returned an item twice, or one that the table lacks: {item}";
+        return expected.Count == 0 ? null : $"missed {expected.Count} of the table's items, such as {expected.First()}";
+    }
+
+    /// <summary>Returns the differences.</summary>
+    /// <exception cref="ChaosException">A request keeps failing.</exception>
+    public async Task<IReadOnlyList<string>> Run(Action<string> log, CancellationToken cancel)
+    {
+        // A global index is eventually consistent, and a write with an unknown outcome may still take effect.
+        List<string> differences = [];
+        var (attempts, items) = (0, 0);
+        try
+        {
+            await Fleet.Until(
+                async () =>
+                {
+                    attempts++;
+                    var table = await Read(0, client => Scan(client, index: null), cancel);
+                    items = table.Count;
+                    differences = items == 0 ? ["The table is empty."] : await CompareAll(table, cancel);
+                    return differences.Count == 0;
+                },
+                "an index still differs from its table", cancel);
+            log($"indexes    all agree with the table's {items} items, in attempt {attempts}");
+            return [];
+        }
+        catch (ChaosException timeout)
+        {
+            return [timeout.Message, .. differences];
+        }
+    }
+
+    private static string Format(SdkItem item) => string.Join(' ', item
+        .Select(static attribute => $"{attribute.Key}={attribute.Value.S ?? attribute.Value.N}")
+        .Order(StringComparer.Ordinal));
+
+    private static async Task<List<SdkItem>> Scan(IAmazonDynamoDB client, ChaosIndex? index)
+    {
+        var request = new ScanRequest(ChaosTable.Name)
+        {
+            IndexName = index?.Name,
+            ConsistentRead = index is null,
+            Limit = PageItems,
+        };
+        List<SdkItem> items = [];
+        do
+        {
+            var page = await client.ScanAsync(request);
+            items.AddRange(page.Items);
+            request.ExclusiveStartKey = page.LastEvaluatedKey;
+        }
+        while (request.ExclusiveStartKey is not null);
+        return items;
+    }
+
+    private static async Task<List<SdkItem>> Query(
+        IAmazonDynamoDB client, ChaosIndex index, List<SdkItem> table, bool isConsistent)
+    {
+        List<SdkItem> items = [];
+        var partitions = table.Select(item => item.GetValueOrDefault(index.Partition)?.S).OfType<string>().Distinct();
+        foreach (var partition in partitions)
+        {
+            var request = new QueryRequest(ChaosTable.Name)
+            {
+                IndexName = index.Name,
+                KeyConditionExpression = $"{index.Partition} = :partition",
+                ExpressionAttributeValues = new() { [":partition"] = new(partition) },
+                ConsistentRead = isConsistent,
+                Limit = PageItems,
+            };
+            do
+            {
+                var page = await client.QueryAsync(request);
+                items.AddRange(page.Items);
+                request.ExclusiveStartKey = page.LastEvaluatedKey;
+            }
+            while (request.ExclusiveStartKey is not null);
+        }
+
+        return items;
+    }
+
+    private async Task<List<string>> CompareAll(List<SdkItem> table, CancellationToken cancel)
+    {
+        List<(string Name, Func<IAmazonDynamoDB, Task<List<SdkItem>>> Read)> reads =
+            [("A consistent query of the local index", client => Query(client, ChaosTable.Local, table, true))];
+        foreach (var index in (ChaosIndex[])[ChaosTable.Local, ChaosTable.Global, ChaosTable.Added])
+        {
+            reads.Add(($"A scan of the {index.Name} index", client => Scan(client, index)));
+            reads.Add(($"A query of the {index.Name} index", client => Query(client, index, table, false)));
+        }
+
+        List<string> differences = [];
+        for (var node = 0; node < sdk.Count; node++)
+        {
+            foreach (var (name, read) in reads)
+                if (Compare(table, await Read(node, read, cancel)) is { } difference)
+                    differences.Add($"{name} at {Testbed.NameOf(node)} {difference}.");
+        }
+
+        return differences;
+    }
+
+    private async Task<List<SdkItem>> Read(
+        int node, Func<IAmazonDynamoDB, Task<List<SdkItem>>> read, CancellationToken cancel)
+    {
+        List<SdkItem>? items = null;
+        await Fleet.Until(
+            async () => (items = (await sdk.Send(node, read)).Response) is not null,
+            $"without faults, a scan or query still fails at {Testbed.NameOf(node)}", cancel);
+        return items!;
+    }
+}
