@@ -7,6 +7,6 @@ public static class Targets
     public static FuzzTarget[] All() =>
     [
         new WireTarget(), new RecordTarget(), new ContextTarget(), new MetadataTarget(), new QueryTarget(), new PreconditionsTarget(), new JsonTarget(),
-        new KeptHeadersTarget(), new ContinuationTarget(),
+        new KeptHeadersTarget(), new ContinuationTarget(), new DynamoDbItemTarget(), new DynamoDbExpressionTarget(),
     ];
 }

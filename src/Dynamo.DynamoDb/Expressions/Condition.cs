@@ -8,7 +8,7 @@ internal abstract class Condition : ExpressionNode
     /// <summary>Gets the top-level attributes that the condition reads, possibly with repetitions.</summary>
     public abstract IEnumerable<string> Attributes { get; }
 
-    /// <summary>Evaluates the condition. An item that does not exist is passed as null, and has no attributes.</summary>
+    /// <summary>Evaluates the condition. A missing item is passed as null, and has no attributes.</summary>
     public abstract bool Matches(Item? item);
 }
 
@@ -132,7 +132,7 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
 
     private static bool Contains(AttributeValue whole, AttributeValue part)
     {
-        if (AreSequences(whole, part)) return whole.Bytes.Span.IndexOf(part.Bytes.Span) >= 0;
+        if (AreSequences(whole, part)) return Substring.Contains(whole.Bytes.Span, part.Bytes.Span);
         if (whole.Type != AttributeType.L && !whole.Type.IsSet()) return false;
         foreach (var element in whole.Elements)
         {

@@ -54,7 +54,8 @@ internal sealed class ConditionParser(string parameter, string text, Placeholder
         ExpressionNode ParsePart() => isOr ? ParseJunction(isOr: false) : ParseNot();
     }
 
-    private ExpressionNode ParseNot() => Accept("NOT") ? new Negation(AsCondition(Nested(ParseNot))) : ParseComparison();
+    private ExpressionNode ParseNot() =>
+        Accept("NOT") ? new Negation(AsCondition(Nested(ParseNot))) : ParseComparison();
 
     private ExpressionNode ParseComparison()
     {
@@ -124,7 +125,8 @@ internal sealed class ConditionParser(string parameter, string text, Placeholder
             case "attribute_exists" or "attribute_not_exists":
                 CheckCount(name, operands, 1);
                 CheckIsPath(name, operands[0]);
-                return new Predicate(name == "attribute_exists" ? PredicateKind.Exists : PredicateKind.NotExists, operands);
+                var kind = name == "attribute_exists" ? PredicateKind.Exists : PredicateKind.NotExists;
+                return new Predicate(kind, operands);
             case "attribute_type":
                 if (CheckBinary(name, operands)) CheckTypeName(name, operands[1]);
                 return new Predicate(PredicateKind.HasType, operands);

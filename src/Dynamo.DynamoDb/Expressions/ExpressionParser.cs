@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The errors of a syntactically valid expression, in the order of precedence in which DynamoDB reports them.</summary>
+/// <summary>The errors of a syntactically valid expression, in DynamoDB's order of precedence.</summary>
 internal enum ExpressionFault
 {
     RedundantParentheses,
@@ -168,7 +168,11 @@ internal abstract class ExpressionParser
         steps.Add(ParseName());
         while (IsAt(".") || IsAt("[")) steps.Add(Accept(".") ? ParseName() : ParseIndex());
         if (steps.Count > AttributeValue.MaxLevels)
-            Report(ExpressionFault.Limit, $"The document path has too many nesting levels; nesting levels: {steps.Count}");
+        {
+            Report(ExpressionFault.Limit,
+                $"The document path has too many nesting levels; nesting levels: {steps.Count}");
+        }
+
         return new DocumentPath(steps.DrainToImmutable());
     }
 

@@ -16,7 +16,7 @@ internal sealed class KeyCondition
     /// <summary>Checks that a condition is a conjunction of comparisons of distinct attributes with values.</summary>
     public KeyCondition(Condition condition) => Collect(condition);
 
-    /// <summary>Checks the condition against the key of a table or index, and returns the keys that it selects.</summary>
+    /// <summary>Checks the condition against the key of a table or index, and returns the selected keys.</summary>
     /// <remarks>
     /// Every partition attribute needs an equality. The conditions on sort attributes must cover a prefix of them, and
     /// all but the last must be equalities.

@@ -35,7 +35,7 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
         };
     }
 
-    /// <summary>Returns the selected range of the <see cref="KeyBytes.Delimited"/> values of all key attributes.</summary>
+    /// <summary>Returns the selected range of the <see cref="KeyBytes.Delimited"/> values of the whole key.</summary>
     /// <returns>An inclusive start and an exclusive end. They also hold if more bytes follow each key.</returns>
     public (byte[] From, byte[] To) DelimitedRange()
     {

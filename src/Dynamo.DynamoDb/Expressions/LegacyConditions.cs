@@ -11,14 +11,17 @@ internal static class LegacyConditions
 
     // In the order of DynamoDB's error message.
     private static readonly string[] Operators =
-        ["IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT", "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS"];
+    [
+        "IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT", "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE",
+        "CONTAINS",
+    ];
 
     /// <summary>Reads Expected, QueryFilter or ScanFilter. Returns null if it is absent or empty.</summary>
     public static Condition? Read(JsonElement request, string parameter)
     {
-        var isOr = LegacyParameters.Choice(request, "ConditionalOperator", "conditionalOperator", ["OR", "AND"]) == "OR";
+        var join = LegacyParameters.Choice(request, "ConditionalOperator", "conditionalOperator", ["OR", "AND"]);
         var parts = ReadParts(request, parameter);
-        return parts.IsEmpty ? null : new Junction(parts, isOr);
+        return parts.IsEmpty ? null : new Junction(parts, isOr: join == "OR");
     }
 
     /// <summary>Reads KeyConditions, which ConditionalOperator does not affect.</summary>
@@ -45,19 +48,21 @@ internal static class LegacyConditions
             operands += 1 + (values?.Length ?? 0);
             if (operands > MaxOperands)
                 throw ApiException.InvalidParameter($"{parameter} has more than {MaxOperands} attributes and values");
-            parts.Add(parameter == "Expected"
-                ? Expectation(attribute, json, comparison, values)
-                : Translate(attribute, comparison ?? throw LegacyParameters.Violation(null, location, "not be null"), values ?? []));
+            if (parameter == "Expected") parts.Add(Expectation(attribute, json, comparison, values));
+            else if (comparison is not null) parts.Add(Translate(attribute, comparison, values ?? []));
+            else throw LegacyParameters.Violation(null, location, "not be null");
         }
 
         return parts.DrainToImmutable();
     }
 
-    private static Condition Expectation(string attribute, JsonElement json, string? comparison, AttributeValue[]? values)
+    private static Condition Expectation(
+        string attribute, JsonElement json, string? comparison, AttributeValue[]? values)
     {
         AttributeValue? value = JsonInput.Member(json, "Value") is { } given ? AttributeValue.Read(given) : null;
         bool? exists = JsonInput.Member(json, "Exists") is { } flag ? JsonInput.Boolean(flag) : null;
-        if (value is not null && values is not null) throw Invalid("Value and AttributeValueList cannot be used together");
+        if (value is not null && values is not null)
+            throw Invalid("Value and AttributeValueList cannot be used together");
         if (comparison is not null)
         {
             if (exists is not null) throw Invalid("Exists and ComparisonOperator cannot be used together");
@@ -115,9 +120,12 @@ internal static class LegacyConditions
             _ => values.Length == 1,
         };
         if (!hasValidCount)
-            throw ApiException.InvalidParameter($"Invalid number of argument(s) for the {comparison} ComparisonOperator");
-        if (values.Length == 0) return;
+        {
+            throw ApiException.InvalidParameter(
+                $"Invalid number of argument(s) for the {comparison} ComparisonOperator");
+        }
 
+        if (values.Length == 0) return;
         var type = values[0].Type;
         if (values.Any(value => value.Type != type))
             throw ApiException.InvalidParameter("AttributeValues inside AttributeValueList must be of same type");
@@ -129,7 +137,11 @@ internal static class LegacyConditions
             _ => type.IsOrdered(),
         };
         if (!hasValidType)
-            throw ApiException.InvalidParameter($"ComparisonOperator {comparison} is not valid for {type} AttributeValue type");
+        {
+            throw ApiException.InvalidParameter(
+                $"ComparisonOperator {comparison} is not valid for {type} AttributeValue type");
+        }
+
         if (kind == PredicateKind.Between && AttributeValue.Compare(values[0], values[1]) > 0)
         {
             throw ApiException.Validation(

@@ -39,14 +39,14 @@ internal static class LegacyParameters
         return actions.Count == 0 ? null : new Update(actions.DrainToImmutable(), paths, isLegacy: true);
     }
 
-    /// <summary>Returns the members of a map parameter. Null members are ignored, and the last duplicate is kept.</summary>
+    /// <summary>Returns the non-null members of a map parameter. The last of several duplicates is kept.</summary>
     public static OrderedDictionary<string, JsonElement> Entries(JsonElement request, string parameter)
     {
         var entries = new OrderedDictionary<string, JsonElement>();
         if (JsonInput.Member(request, parameter) is not { } map) return entries;
         foreach (var member in JsonInput.Members(map))
         {
-            if (member.Value.ValueKind != JsonValueKind.Null) entries[CheckName(JsonInput.Name(member))] = member.Value;
+            if (member.Value.ValueKind != JsonValueKind.Null) entries[CheckName(member.Name)] = member.Value;
         }
 
         return entries;
@@ -81,7 +81,8 @@ internal static class LegacyParameters
         {
             return action == "DELETE"
                 ? new UpdateAction(UpdateKind.Remove, path, null)
-                : throw ApiException.InvalidParameter("Only DELETE action is allowed when no attribute value is specified");
+                : throw ApiException.InvalidParameter(
+                    "Only DELETE action is allowed when no attribute value is specified");
         }
 
         var value = AttributeValue.Read(given);
@@ -90,8 +91,8 @@ internal static class LegacyParameters
             "ADD" when value.Type.IsSet() || value.Type is AttributeType.N or AttributeType.L => UpdateKind.Add,
             "ADD" => throw ApiException.InvalidParameter($"ADD action is not supported for the type {value.Type}"),
             "DELETE" when value.Type.IsSet() => UpdateKind.Delete,
-            "DELETE" =>
-                throw ApiException.InvalidParameter($"DELETE action with value is not supported for the type {value.Type}"),
+            "DELETE" => throw ApiException.InvalidParameter(
+                $"DELETE action with value is not supported for the type {value.Type}"),
             _ => UpdateKind.Set,
         };
         return new UpdateAction(kind, path, new Constant(value));

@@ -63,7 +63,7 @@ internal sealed class Placeholders
         if (map is not { } json) return entries;
         foreach (var member in JsonInput.Members(json))
         {
-            var key = JsonInput.Name(member);
+            var key = member.Name;
             if (key.Length > MaxKeyLength)
             {
                 throw ApiException.Validation($"{parameter} contains invalid key: The expression attribute map "

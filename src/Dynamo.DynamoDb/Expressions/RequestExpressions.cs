@@ -11,7 +11,7 @@ internal enum ExpressionKinds
     Update = 2,
     Projection = 4,
 
-    /// <summary>A filter. Its legacy form is QueryFilter together with <see cref="KeyCondition"/>, else ScanFilter.</summary>
+    /// <summary>A filter, whose legacy form is QueryFilter if there is a key condition, else ScanFilter.</summary>
     Filter = 8,
 
     /// <summary>A key condition, which is then required.</summary>
@@ -62,7 +62,9 @@ internal sealed class RequestExpressions
         var legacy = Present(request, AcceptedLegacy(kinds));
         var names = JsonInput.Member(request, Placeholders.NamesParameter);
         var withValues = kinds & ~(ExpressionKinds.Projection | ExpressionKinds.NoLegacy);
-        var values = withValues == ExpressionKinds.None ? null : JsonInput.Member(request, Placeholders.ValuesParameter);
+        var values = withValues == ExpressionKinds.None
+            ? null
+            : JsonInput.Member(request, Placeholders.ValuesParameter);
 
         CheckNotMixed(given, legacy);
         if (names is not null && given.Length == 0)

@@ -23,7 +23,7 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
     /// <summary>Gets the top-level attributes that the update changes, wholly or in part.</summary>
     public IEnumerable<string> Attributes => paths.Attributes;
 
-    /// <summary>Gets whether a missing item is created. Only legacy updates that merely delete leave it missing.</summary>
+    /// <summary>Gets whether a missing item is created. It is not if a legacy update only deletes.</summary>
     public bool CreatesItem =>
         !isLegacy || actions.Any(static action => action.Kind is UpdateKind.Set or UpdateKind.Add);
 
@@ -38,14 +38,14 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
     {
         foreach (var (name, _) in keys)
         {
-            if (Attributes.Contains(name))
-                throw ApiException.InvalidParameter($"Cannot update attribute {name}. This attribute is part of the key");
+            if (!Attributes.Contains(name)) continue;
+            throw ApiException.InvalidParameter($"Cannot update attribute {name}. This attribute is part of the key");
         }
     }
 
     /// <summary>Returns the updated item. Every operand and list index refers to the old item.</summary>
     /// <param name="old">The stored item, or its key if there is none.</param>
-    /// <exception cref="ApiException">An operand or path does not fit the item, or the result exceeds a limit.</exception>
+    /// <exception cref="ApiException">The update does not fit the item, or the result exceeds a limit.</exception>
     public Item Apply(Item old)
     {
         var values = new AttributeValue?[actions.Length];
@@ -65,7 +65,7 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
         return updated.Size <= Item.MaxSize ? updated : throw TooLarge();
     }
 
-    /// <summary>Returns the parts of the old or new item at the updated paths, for UPDATED_OLD and UPDATED_NEW.</summary>
+    /// <summary>Returns the parts of an item at the updated paths, for UPDATED_OLD and UPDATED_NEW.</summary>
     public Item Updated(Item item) => paths.Project(item);
 
     private static AttributeValue Add(AttributeValue current, AttributeValue operand) => current.Type switch

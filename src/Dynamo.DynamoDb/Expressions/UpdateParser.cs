@@ -82,8 +82,8 @@ internal sealed class UpdateParser(string text, Placeholders placeholders)
         if (!type.IsSet() && !(kind == UpdateKind.Add && type == AttributeType.N))
         {
             var keyword = Keywords[(int)kind];
-            Report(ExpressionFault.OperandType, $"Incorrect operand type for operator or function; operator: {keyword}, "
-                + $"operand type: {LongName(type)}, typeSet: ALLOWED_FOR_{keyword}_OPERAND");
+            Report(ExpressionFault.OperandType, "Incorrect operand type for operator or function; "
+                + $"operator: {keyword}, operand type: {LongName(type)}, typeSet: ALLOWED_FOR_{keyword}_OPERAND");
         }
 
         return new UpdateAction(kind, path, operand);
@@ -123,7 +123,8 @@ internal sealed class UpdateParser(string text, Placeholders placeholders)
                 CheckCount(name, operands, 2);
                 CheckTypes(name, operands.AsSpan(), static type => type == AttributeType.L);
                 return new ListAppend(operands[0], operands[^1]);
-            case "size" or "attribute_exists" or "attribute_not_exists" or "attribute_type" or "begins_with" or "contains":
+            case "size" or "attribute_exists" or "attribute_not_exists" or "attribute_type"
+                or "begins_with" or "contains":
                 Report(ExpressionFault.UnknownFunction,
                     $"The function is not allowed in an update expression; function: {name}");
                 return operands[0];

@@ -22,7 +22,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
 
     public AttributeType Type => type;
 
-    /// <summary>Gets the stored bytes. For strings, numbers and binary values, their order is the values' order.</summary>
+    /// <summary>Gets the stored bytes. Those of strings, numbers and binary values sort as the values do.</summary>
     public ReadOnlyMemory<byte> Bytes => bytes;
 
     /// <summary>Gets the elements of a list or set.</summary>

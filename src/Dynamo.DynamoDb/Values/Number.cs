@@ -46,7 +46,7 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
     public static Number Parse(string text) => Parse(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Parses and normalizes a number in decimal or scientific notation.</summary>
-    /// <exception cref="ApiException">The text is not a number, or is outside DynamoDB's range or precision.</exception>
+    /// <exception cref="ApiException">The text is not a number of the supported range and precision.</exception>
     public static Number Parse(ReadOnlySpan<byte> text)
     {
         var mantissa = WithoutSign(text, out var isNegative);

@@ -58,11 +58,13 @@ internal static class ValueEncoding
         AttributeType.NULL => value.Bytes.IsEmpty,
         AttributeType.L => value.Elements.All(element => IsCanonical(element, levels - 1)),
         AttributeType.M => IsAscending(value.Entries.Select(static entry => entry.Name))
-            && value.Entries.All(entry => Utf8.IsValid(entry.Name.Span) && IsCanonical(entry.Value, levels - 1)),
+            && value.Entries.All(entry => IsName(entry.Name.Span) && IsCanonical(entry.Value, levels - 1)),
         _ => !value.Bytes.IsEmpty
             && IsAscending(value.Elements.Select(static element => element.Bytes))
             && value.Elements.All(element => element.Type == value.Type.ElementType() && IsCanonical(element, 1)),
     };
+
+    private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && Utf8.IsValid(name);
 
     private static bool IsAscending(IEnumerable<ReadOnlyMemory<byte>> sequence) =>
         sequence.Zip(sequence.Skip(1)).All(static pair => pair.First.Span.SequenceCompareTo(pair.Second.Span) < 0);
@@ -113,7 +115,7 @@ internal static class ValueEncoding
         throw Corrupt();
     }
 
-    /// <summary>The elements of an encoded list or set. A <c>foreach</c> over them neither copies nor allocates.</summary>
+    /// <summary>The elements of an encoded list or set. A <c>foreach</c> over them does not allocate.</summary>
     internal struct Elements(ReadOnlyMemory<byte> encoded) : IEnumerable<AttributeValue>, IEnumerator<AttributeValue>
     {
         private ReadOnlyMemory<byte> _rest = encoded;
@@ -142,7 +144,7 @@ internal static class ValueEncoding
         }
     }
 
-    /// <summary>The entries of an encoded map. A <c>foreach</c> over them neither copies nor allocates.</summary>
+    /// <summary>The entries of an encoded map. A <c>foreach</c> over them does not allocate.</summary>
     internal struct Entries(ReadOnlyMemory<byte> encoded) : IEnumerable<MapEntry>, IEnumerator<MapEntry>
     {
         private ReadOnlyMemory<byte> _rest = encoded;
