@@ -1,0 +1,85 @@
+using Microsoft.Extensions.Time.Testing;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>The bound on the staleness of cached table definitions.</summary>
+public sealed class CatalogCacheTests
+{
+    private static readonly TableDefinition First = new("orders", "1", new KeyAttribute("pk", AttributeType.S), null);
+    private static readonly TableDefinition Second = First with { SchemaVersion = 2 };
+
+    private readonly FakeTimeProvider _time = new();
+    private readonly List<TaskCompletionSource<TableDefinition?>> _reads = [];
+    private readonly CatalogCache _cache;
+
+    public CatalogCacheTests() => _cache = new CatalogCache(_time, _ =>
+    {
+        _reads.Add(new TaskCompletionSource<TableDefinition?>());
+        return _reads[^1].Task;
+    });
+
+    [Fact]
+    public async Task A_definition_expires_one_lifetime_after_the_start_of_its_read()
+    {
+        var slow = _cache.Get("orders");
+        _time.Advance(Catalog.CacheLifetime);
+        _reads[0].SetResult(First);
+        Assert.Same(First, await slow);
+
+        Assert.Same(Second, await GetWhileStored(Second));
+    }
+
+    [Fact]
+    public async Task A_table_in_use_is_read_again_once_without_delaying_its_calls()
+    {
+        await GetWhileStored(First);
+        Assert.Same(First, await _cache.Get("orders"));
+        Assert.Single(_reads);
+
+        _time.Advance(Catalog.CacheLifetime * 0.75);
+        Assert.Same(First, await _cache.Get("orders"));
+        Assert.Same(First, await _cache.Get("orders"));
+        Assert.Equal(2, _reads.Count);
+        _reads[1].SetResult(Second);
+        await Eventually("the refresh has ended", async () => await _cache.Get("orders") == Second);
+    }
+
+    [Fact]
+    public async Task A_failed_refresh_does_not_extend_the_lifetime()
+    {
+        await GetWhileStored(First);
+        _time.Advance(Catalog.CacheLifetime * 0.75);
+        await _cache.Get("orders");
+        _reads[1].SetException(ApiException.Unavailable("No majority."));
+        _time.Advance(Catalog.CacheLifetime * 0.25);
+
+        Assert.Same(Second, await GetWhileStored(Second));
+    }
+
+    [Fact]
+    public async Task Neither_a_missing_nor_a_deleting_table_is_cached()
+    {
+        Assert.Null(await GetWhileStored(null));
+        Assert.Null(await GetWhileStored(First with { IsDeleting = true }));
+        Assert.Same(Second, await GetWhileStored(Second));
+    }
+
+    [Fact]
+    public async Task A_late_response_does_not_replace_a_newer_definition()
+    {
+        var late = _cache.Get("orders");
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        await GetWhileStored(Second);
+        _reads[0].SetResult(First);
+        await late;
+
+        Assert.Same(Second, await _cache.Get("orders"));
+    }
+
+    private ValueTask<TableDefinition?> GetWhileStored(TableDefinition? stored)
+    {
+        var get = _cache.Get("orders");
+        _reads[^1].TrySetResult(stored);
+        return get;
+    }
+}
