@@ -7,6 +7,9 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal interface IItemSource
 {
+    /// <summary>The position at which a slow read has ended early while skipping items, otherwise null.</summary>
+    Item? StoppedAt => null;
+
     /// <summary>Returns the items that match a key condition, in the order of their sort keys.</summary>
     IAsyncEnumerable<Item> Query(KeySelection keys, bool isDescending, Item? exclusiveStart, int limit);
 

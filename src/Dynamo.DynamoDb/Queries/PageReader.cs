@@ -46,6 +46,7 @@ internal sealed class PageReader(
             break;
         }
 
+        last ??= Source.StoppedAt;
         if (!selection.IsCount) response.WriteEndArray();
         response.WriteNumber("Count", _matched);
         response.WriteNumber("ScannedCount", _evaluated);
