@@ -19,7 +19,7 @@ internal sealed class TableDirectory(TimeProvider time)
     /// <summary>Reads the current tables.</summary>
     public Task<TableListing> Read() => Source?.Invoke() ?? Task.FromResult(new TableListing([]));
 
-    /// <summary>Returns the tables of the last refresh, or null if it failed or there was none, and starts the next.</summary>
+    /// <summary>Returns the result of the last refresh, or null if there is none, and starts the next.</summary>
     public ImmutableArray<TableSummary>? Recent()
     {
         _ = Refresh();

@@ -6,7 +6,7 @@ using Google.Protobuf;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>HTTP, the console's editor and protocol buffers can read the tables' bucket type, but not change it.</summary>
+/// <summary>HTTP, the console's editor and protocol buffers can only read the tables' bucket type.</summary>
 public sealed class TableTypeTests(ConsistentCluster fixture) : IClassFixture<ConsistentCluster>, IAsyncLifetime
 {
     private const string Type = TableType.Name, Sorted = Type + ":sorted";
@@ -55,7 +55,8 @@ public sealed class TableTypeTests(ConsistentCluster fixture) : IClassFixture<Co
         var read = await wire.Request(
             MessageCodes.Get, new RpbGetReq { Type = type, Bucket = bucket, Key = key }, RpbGetResp.Parser);
 
-        var put = new RpbPutReq { Type = type, Bucket = bucket, Key = key, Vclock = read.Vclock, Content = read.Content[0] };
+        var put = new RpbPutReq { Type = type, Bucket = bucket, Key = key, Vclock = read.Vclock };
+        put.Content = read.Content[0];
         Assert.Contains(ReadOnly, await wire.ExpectError(MessageCodes.Put, put));
         var delete = new RpbDelReq { Type = type, Bucket = bucket, Key = key, Vclock = read.Vclock };
         Assert.Contains(ReadOnly, await wire.ExpectError(MessageCodes.Delete, delete));

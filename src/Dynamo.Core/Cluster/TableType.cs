@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>The consistent bucket type that holds the tables of the DynamoDB API, and the rule for writing to it.</summary>
+/// <summary>The consistent bucket type of the DynamoDB API's tables, and the rule for writing to it.</summary>
 /// <remarks>Every API can read it like any other type. See docs/design/dynamodb.md.</remarks>
 internal static class TableType
 {
@@ -32,7 +32,7 @@ internal static class TableType
     /// <summary>Returns the sorted bucket of a table's items.</summary>
     public static string BucketOf(string tableId) => SortedBucket.Name(Name, tableId);
 
-    /// <summary>Returns the key of a table's definition. All share a partition key, so a range read lists them.</summary>
+    /// <summary>Returns the key of a definition. All share a partition key, so a range read lists them.</summary>
     public static Key CatalogKey(string tableName) =>
         Key.OfSorted(Name, BucketScope.NameOf(CatalogBucket), PartitionKey, tableName);
 

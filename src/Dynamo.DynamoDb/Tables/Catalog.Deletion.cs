@@ -25,7 +25,7 @@ internal sealed partial class Catalog
     }
 
     /// <summary>Returns the deleted tables whose items may be purged.</summary>
-    /// <remarks>It leaves out an id that has a definition, because a copy from a backup can bring a table back.</remarks>
+    /// <remarks>It leaves out an id that has a definition, because a copy can bring a table back.</remarks>
     public async Task<IReadOnlyList<DeletedTable>> ListDeleted()
     {
         var rows = await ReadRange(TableType.DeletedKey(""), SortRange.All, int.MaxValue).ConfigureAwait(false);
@@ -47,7 +47,8 @@ internal sealed partial class Catalog
             && entry.Table.Id == table.Id)
         {
             // The id is listed first, so that a crash between the two writes cannot leave the items behind.
-            await Overwrite(TableType.DeletedKey(table.Id), DeletedTable.Encode(_clock.GetUtcNow())).ConfigureAwait(false);
+            await Overwrite(TableType.DeletedKey(table.Id), DeletedTable.Encode(_clock.GetUtcNow()))
+                .ConfigureAwait(false);
             if (await TryWrite(key, entry.Found, null).ConfigureAwait(false)) return;
         }
     }

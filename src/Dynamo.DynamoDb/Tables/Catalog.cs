@@ -159,7 +159,8 @@ internal sealed partial class Catalog
         if (!await MayHaveTables().ConfigureAwait(false)) return rows;
         while (rows.Count < limit)
         {
-            var request = new RangeReadRequest(partition, range, Math.Min(limit - rows.Count, RangeReadRequest.MaxLimit));
+            var request = new RangeReadRequest(
+                partition, range, Math.Min(limit - rows.Count, RangeReadRequest.MaxLimit));
             var outcome = await _node.Execute(request).ConfigureAwait(false);
             if (outcome is not RangePage page) throw ApiException.From(outcome);
             rows.AddRange(page.Items);

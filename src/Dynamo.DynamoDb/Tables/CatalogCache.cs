@@ -21,7 +21,8 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
     public ValueTask<TableDefinition?> Get(string name)
     {
         var now = clock.GetTimestamp();
-        if (!_entries.TryGetValue(name, out var entry) || clock.GetElapsedTime(entry.ReadAt, now) >= Catalog.CacheLifetime)
+        if (!_entries.TryGetValue(name, out var entry)
+            || clock.GetElapsedTime(entry.ReadAt, now) >= Catalog.CacheLifetime)
             return new(Reload(name));
         if (clock.GetElapsedTime(entry.ReadAt, now) >= RefreshAge && entry.TryBeginRefresh()) _ = Refresh(name);
         return new(entry.Table);

@@ -56,7 +56,7 @@ internal static class CreateTableRequest
 }
 
 /// <summary>The parameters of CreateTable and UpdateTable that request features which are not implemented.</summary>
-/// <remarks>Ignoring them would leave an application without the events, replicas or access rules it relies on.</remarks>
+/// <remarks>Ignoring them would leave an application without the events, replicas or rules it relies on.</remarks>
 internal static class UnsupportedParameters
 {
     /// <summary>Throws the request's constraint violations, or else the error for an unsupported parameter.</summary>
@@ -72,6 +72,6 @@ internal static class UnsupportedParameters
             if (request.Has(name)) throw Unsupported(name, "global tables");
     }
 
-    private static ApiException Unsupported(string parameter, string feature) =>
-        ApiException.InvalidParameter($"Dynamo.Akka does not implement {feature}. Remove {parameter} from the request.");
+    private static ApiException Unsupported(string parameter, string feature) => ApiException.InvalidParameter(
+        $"Dynamo.Akka does not implement {feature}. Remove {parameter} from the request.");
 }

@@ -19,8 +19,8 @@ internal sealed record IndexRequest(
         if (attributes?.Any(static name => name.Length is 0 or > MaxAttributeNameLength) == true)
             projection.AddViolation(
                 projection.PathOf("NonKeyAttributes"), $"[{string.Join(", ", attributes)}]",
-                $"Member must satisfy constraint: [Member must have length less than or equal to {MaxAttributeNameLength}, "
-                + "Member must have length greater than or equal to 1]");
+                "Member must satisfy constraint: [Member must have length less than or equal to "
+                + $"{MaxAttributeNameLength}, Member must have length greater than or equal to 1]");
         return new IndexRequest(
             index.RequiredName("IndexName"), isLocal, schema, type, attributes,
             isLocal ? new Throughput() : Throughput.Read(index));
@@ -31,7 +31,8 @@ internal sealed record IndexRequest(
     {
         if (isOnDemand && requested.Provisioned is not null)
             throw ApiException.InvalidParameter(
-                $"ProvisionedThroughput should not be specified for index: {index} when BillingMode is PAY_PER_REQUEST");
+                $"ProvisionedThroughput should not be specified for index: {index} "
+                + "when BillingMode is PAY_PER_REQUEST");
         var applied = current.Apply(requested, isOnDemand);
         return isOnDemand || applied.Provisioned is not null ? applied
             : throw ApiException.InvalidParameter($"ProvisionedThroughput must be specified for index: {index}");

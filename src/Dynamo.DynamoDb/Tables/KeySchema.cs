@@ -64,7 +64,8 @@ internal sealed class KeySchema
         ImmutableArray<KeyAttribute> keys = [.. Names.SelectMany(name => definitions.Where(d => d.Name == name))];
         if (keys.Length < _elements.Length)
             throw ApiException.InvalidParameter(
-                $"Some index key attributes are not defined in AttributeDefinitions. Keys: [{string.Join(", ", Names)}], "
+                "Some index key attributes are not defined in AttributeDefinitions. "
+                + $"Keys: [{string.Join(", ", Names)}], "
                 + $"AttributeDefinitions: [{string.Join(", ", definitions.Select(static d => d.Name))}]");
         if (keys.Distinct().Count() < keys.Length)
             throw ApiException.Validation(keys.Length == 2

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The stored form of a <see cref="TableDefinition"/>: a JSON object, so that any client can inspect it.</summary>
+/// <summary>The stored form of a <see cref="TableDefinition"/>: JSON, so that any client can inspect it.</summary>
 /// <remarks>
 /// A node rewrites a definition from the members that it knows. A new member therefore needs a new
 /// <see cref="Format"/>, written only from the protocol level at which every node reads it.

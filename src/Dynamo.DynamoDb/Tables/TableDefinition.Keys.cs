@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 // The mapping from an item's key attributes to its key in the store.
 internal sealed partial record TableDefinition
 {
-    /// <summary>Returns the key for a <c>Key</c> parameter, which must have exactly the table's key attributes.</summary>
+    /// <summary>Returns the key for a <c>Key</c> parameter, which must have exactly the key attributes.</summary>
     public Key KeyOf(Item key)
     {
         if (key.Count != Keys.Length) throw KeyMismatch();
@@ -49,7 +49,8 @@ internal sealed partial record TableDefinition
                 $"Size of hashkey has exceeded the maximum size limit of{SortedBucket.MaxPartitionKeyBytes} bytes");
         if (sortBytes.Length > SortedBucket.MaxSortKeyBytes)
             throw ApiException.InvalidParameter(
-                $"Aggregated size of all range keys has exceeded the size limit of {SortedBucket.MaxSortKeyBytes} bytes");
+                "Aggregated size of all range keys has exceeded the size limit of "
+                + $"{SortedBucket.MaxSortKeyBytes} bytes");
         return Key.CreateSorted(Bucket, Fit(partitionBytes), sortBytes, out var key) is { } error
             ? throw ApiException.Validation(error.Message)
             : key;

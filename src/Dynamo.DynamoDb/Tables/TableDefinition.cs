@@ -36,7 +36,7 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The highest id that an index or a TTL setting of this table has ever had.</summary>
     public int LastIndexId { get; init; }
 
-    /// <summary>Whether the table has been deleted, and remains only until every cached definition has expired.</summary>
+    /// <summary>Whether the table has been deleted, and remains only until the caches have expired.</summary>
     public bool IsDeleting { get; init; }
 
     public bool IsDeletionProtected { get; init; }
@@ -79,7 +79,7 @@ internal sealed record IndexDefinition(
     /// <summary>The attributes of a <see cref="ProjectionType.Include"/> projection, otherwise none.</summary>
     public ImmutableArray<string> NonKeyAttributes { get; init; } = [];
 
-    /// <summary>Whether some items may still lack the index's terms. Writes maintain it, but it cannot be read.</summary>
+    /// <summary>Whether items may still lack the index's terms. Writes maintain it, but it cannot be read.</summary>
     public bool IsBackfilling { get; init; }
 
     public Throughput Throughput { get; init; } = new();

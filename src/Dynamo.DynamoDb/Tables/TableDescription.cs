@@ -111,7 +111,8 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         // Terraform waits for this member to be ACTIVE, even if the table was created without it.
         json.WriteStartObject("WarmThroughput");
         json.WriteNumber("ReadUnitsPerSecond", throughput.Warm?.Read ?? throughput.Provisioned?.Read ?? WarmReadUnits);
-        json.WriteNumber("WriteUnitsPerSecond", throughput.Warm?.Write ?? throughput.Provisioned?.Write ?? WarmWriteUnits);
+        json.WriteNumber(
+            "WriteUnitsPerSecond", throughput.Warm?.Write ?? throughput.Provisioned?.Write ?? WarmWriteUnits);
         json.WriteString("Status", status);
         json.WriteEndObject();
     }

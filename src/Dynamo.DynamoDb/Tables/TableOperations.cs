@@ -60,7 +60,7 @@ internal static class TableOperations
         new TableDescription(call.Response, table, statistics).Write("TableDescription");
     }
 
-    /// <summary>Reads the required <c>TableName</c>, whose absence has a message of its own in these operations.</summary>
+    /// <summary>Reads the required <c>TableName</c>, whose absence has its own message in these operations.</summary>
     public static string ReadName(RequestReader request) => request.Has("TableName")
         ? request.TableName()
         : throw ApiException.Validation("The parameter 'TableName' is required but was not present in the request");

@@ -20,7 +20,8 @@ internal sealed record TableSettings
         var isOnDemand = request.IsOnDemand ?? IsOnDemand;
         if (isOnDemand && request.Throughput.Provisioned is not null)
             throw ApiException.InvalidParameter(
-                "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST");
+                "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified "
+                + "when BillingMode is PAY_PER_REQUEST");
         var throughput = Throughput.Apply(request.Throughput, isOnDemand);
         if (!isOnDemand && throughput.Provisioned is null)
             throw ApiException.InvalidParameter(
@@ -82,7 +83,7 @@ internal sealed record Throughput(Units? Provisioned = null, Units? Maximum = nu
             ? new Units(warm.Long("ReadUnitsPerSecond", min: 1), warm.Long("WriteUnitsPerSecond", min: 1))
             : null);
 
-    /// <summary>Returns these settings with requested ones applied, and without those of the other billing mode.</summary>
+    /// <summary>Returns these settings with requested ones applied, without the other billing mode's.</summary>
     public Throughput Apply(Throughput requested, bool isOnDemand)
     {
         if (!isOnDemand && requested.Maximum is { Read: > 0 } or { Write: > 0 })

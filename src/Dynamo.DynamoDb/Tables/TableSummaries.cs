@@ -49,6 +49,6 @@ internal static class TableSummaries
         return new TableSummary(
             table.Name, table.Id, table.Status, [.. table.Keys.Select(static key => key.Name)], statistics?.ItemCount,
             statistics?.SizeBytes, table.TimeToLive?.Attribute,
-            [.. table.Indexes.Select(static index => new IndexSummary(index.Name, index.IsLocal, index.IsBackfilling))]);
+            [.. table.Indexes.Select(static i => new IndexSummary(i.Name, i.IsLocal, i.IsBackfilling))]);
     }
 }

@@ -51,7 +51,8 @@ internal static class TagOperations
     {
         foreach (var (key, count) in tags.CountBy(static tag => tag.Key))
         {
-            if (count > 1) throw ApiException.Validation($"Duplicate Tag Keys provided as input: Duplicate Tag Key found {key}");
+            if (count > 1)
+                throw ApiException.Validation($"Duplicate Tag Keys provided as input: Duplicate Tag Key found {key}");
             if (key.StartsWith("aws:", StringComparison.OrdinalIgnoreCase))
                 throw ApiException.Validation($"Tag Key cannot be prefixed with aws:, Key: {key}");
         }

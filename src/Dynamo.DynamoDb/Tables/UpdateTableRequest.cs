@@ -24,7 +24,8 @@ internal sealed class UpdateTableRequest
         UnsupportedParameters.Check(request);
 
         KeySchema.CheckDistinct(_definitions);
-        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null && !request.Has("StreamSpecification"))
+        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null
+            && !request.Has("StreamSpecification"))
             throw ApiException.Validation(
                 "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates "
                 + "or SSESpecification or ReplicaUpdates is required");
@@ -33,7 +34,8 @@ internal sealed class UpdateTableRequest
                 "One of GlobalSecondaryIndexUpdate.Update, GlobalSecondaryIndexUpdate.Create, "
                 + "GlobalSecondaryIndexUpdate.Delete must not be null");
         var names = _created.Select(static index => index.Name).Concat(_updated.Select(static index => index.Name));
-        if (names.Concat(_deleted).CountBy(static name => name).FirstOrDefault(static n => n.Value > 1).Key is { } twice)
+        if (names.Concat(_deleted).CountBy(static name => name).FirstOrDefault(static n => n.Value > 1).Key
+            is { } twice)
             throw ApiException.InvalidParameter(
                 $"Only one global secondary index update per index is allowed simultaneously. Index: {twice}");
         if (_created.Count + _deleted.Count > 1)

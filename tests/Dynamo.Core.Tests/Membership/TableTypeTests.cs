@@ -54,7 +54,8 @@ public class TableTypeTests
         cluster.Add(Second);
         cluster.Add(Third);
         Assert.Equal("", cluster.Change(
-            First, false, new MembershipChange.Join(new(Second), Origin), new MembershipChange.Join(new(Third), Origin)));
+            First, false, new MembershipChange.Join(new(Second), Origin),
+                new MembershipChange.Join(new(Third), Origin)));
         Assert.True(cluster.RunUntil(() => cluster.IsSettled(2), Limit));
         cluster.Run(TimeSpan.FromSeconds(10));
 

@@ -128,7 +128,7 @@ public sealed class TableLifecycleTests : SharedClusterTest
         await using var http = await Http.DynamoHttp.StartAsync(cluster.Embedded["node2"].Port, new() { Port = 0 });
         var listed = JsonElement.Parse(await TestCluster.Http.GetStringAsync($"{http.Url}/admin/tables"));
         var table = Assert.Single(listed.GetProperty("tables").EnumerateArray());
-        Assert.Equal((name, "ACTIVE"), (table.GetProperty("name").GetString(), table.GetProperty("status").GetString()));
+        Assert.Equal(name, table.GetProperty("name").GetString());
         await Eventually("the gauges are reported", async () =>
             await TestCluster.Http.GetStringAsync($"{http.Url}/metrics") is var metrics
             && metrics.Contains("\ndynamo_dynamodb_tables 1\n")

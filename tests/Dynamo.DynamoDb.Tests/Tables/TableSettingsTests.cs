@@ -24,14 +24,16 @@ public sealed class TableSettingsTests : SharedClusterTest
         Assert.Null(table.OnDemandThroughput.MaxReadRequestUnits);
         Assert.Equal(20, table.OnDemandThroughput.MaxWriteRequestUnits);
         Assert.Equal(13_000, table.WarmThroughput.ReadUnitsPerSecond);
-        Assert.Null((await Update(new() { TableName = name, SSESpecification = new() { Enabled = false } })).SSEDescription);
+        table = await Update(new() { TableName = name, SSESpecification = new() { Enabled = false } });
+        Assert.Null(table.SSEDescription);
     }
 
     [Fact]
     public async Task A_change_of_the_billing_mode_includes_the_global_indexes()
     {
-        var name = await Cluster.CreateTable("N", static request => request.GlobalSecondaryIndexes =
-            [new() { IndexName = "by-sk", KeySchema = [new("sk", "HASH")], Projection = new() { ProjectionType = "ALL" } }]);
+        var all = new Projection { ProjectionType = "ALL" };
+        var name = await Cluster.CreateTable("N", request => request.GlobalSecondaryIndexes =
+            [new() { IndexName = "by-sk", KeySchema = [new("sk", "HASH")], Projection = all }]);
         var request = new UpdateTableRequest(name, new(1, 2)) { BillingMode = BillingMode.PROVISIONED };
         var error = await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Db.UpdateTableAsync(request));
         Assert.EndsWith("ProvisionedThroughput must be specified for index: by-sk", error.Message);
@@ -50,7 +52,8 @@ public sealed class TableSettingsTests : SharedClusterTest
     public async Task An_index_with_eight_key_attributes_is_added_and_deleted_with_its_attribute_definitions()
     {
         var name = await Cluster.CreateTable();
-        List<KeySchemaElement> keys = [.. "hgfedcba".Select(static (c, i) => new KeySchemaElement($"{c}", i < 4 ? "HASH" : "RANGE"))];
+        List<KeySchemaElement> keys =
+            [.. "hgfedcba".Select(static (c, i) => new KeySchemaElement($"{c}", i < 4 ? "HASH" : "RANGE"))];
         var projection = new Projection { ProjectionType = "INCLUDE", NonKeyAttributes = ["x"] };
         var added = await Db.UpdateTableAsync(new UpdateTableRequest
         {
@@ -62,8 +65,9 @@ public sealed class TableSettingsTests : SharedClusterTest
         Assert.Equal(IndexStatus.CREATING, Assert.Single(added.TableDescription.GlobalSecondaryIndexes).IndexStatus);
         var table = (await Cluster.Clients[1].DescribeTableAsync(name)).Table;
         Assert.Equal(9, table.AttributeDefinitions.Count);
-        Assert.Equivalent(keys, table.GlobalSecondaryIndexes[0].KeySchema, strict: true);
-        Assert.Equal("hgfedcba", string.Concat(table.GlobalSecondaryIndexes[0].KeySchema.Select(static k => k.AttributeName)));
+        Assert.Equal(
+            keys.Select(static key => (key.AttributeName, key.KeyType)),
+            table.GlobalSecondaryIndexes[0].KeySchema.Select(static key => (key.AttributeName, key.KeyType)));
         Assert.Equal(["x"], table.GlobalSecondaryIndexes[0].Projection.NonKeyAttributes);
         var mistyped = new Dictionary<string, AttributeValue> { ["pk"] = new("ann"), ["a"] = new("text") };
         await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Cluster.Clients[2].PutItemAsync(name, mistyped));
@@ -81,7 +85,8 @@ public sealed class TableSettingsTests : SharedClusterTest
     [Fact]
     public async Task Concurrent_changes_of_tags_through_different_nodes_are_all_kept()
     {
-        var name = await Cluster.CreateTable(configure: static request => request.Tags = [new() { Key = "old", Value = "" }]);
+        var name = await Cluster.CreateTable(
+            configure: static request => request.Tags = [new() { Key = "old", Value = "" }]);
         var arn = (await Db.DescribeTableAsync(name)).Table.TableArn;
 
         await Task.WhenAll(Enumerable.Range(0, 6).Select(i => Cluster.Clients[i % 3].TagResourceAsync(
@@ -89,10 +94,13 @@ public sealed class TableSettingsTests : SharedClusterTest
         await Db.UntagResourceAsync(new() { ResourceArn = arn, TagKeys = ["old", "unknown"] });
 
         var tags = (await Cluster.Clients[1].ListTagsOfResourceAsync(new() { ResourceArn = arn })).Tags;
-        Assert.Equal(Enumerable.Range(0, 6).Select(static i => ($"{i}", $"\"{i}é")), tags.Select(static t => (t.Key, t.Value)));
+        Assert.Equal(
+            Enumerable.Range(0, 6).Select(static i => ($"{i}", $"\"{i}é")), tags.Select(static t => (t.Key, t.Value)));
         List<Tag> tooMany = [.. Enumerable.Range(6, 45).Select(static i => new Tag { Key = $"{i}", Value = "" })];
-        await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Db.TagResourceAsync(new() { ResourceArn = arn, Tags = tooMany }));
-        await Assert.ThrowsAsync<ResourceNotFoundException>(() => Db.ListTagsOfResourceAsync(new() { ResourceArn = arn + "-x" }));
+        await Assert.ThrowsAsync<AmazonDynamoDBException>(
+            () => Db.TagResourceAsync(new() { ResourceArn = arn, Tags = tooMany }));
+        await Assert.ThrowsAsync<ResourceNotFoundException>(
+            () => Db.ListTagsOfResourceAsync(new() { ResourceArn = arn + "-x" }));
     }
 
     [Fact]
@@ -110,8 +118,11 @@ public sealed class TableSettingsTests : SharedClusterTest
         described = (await Cluster.Clients[1].DescribeTimeToLiveAsync(name)).TimeToLiveDescription;
         Assert.Equal(TimeToLiveStatus.DISABLED, described.TimeToLiveStatus);
 
-        Task Set(string attribute, bool isEnabled) => Db.UpdateTimeToLiveAsync(
-            new() { TableName = name, TimeToLiveSpecification = new() { AttributeName = attribute, Enabled = isEnabled } });
+        Task Set(string attribute, bool isEnabled) => Db.UpdateTimeToLiveAsync(new()
+        {
+            TableName = name,
+            TimeToLiveSpecification = new() { AttributeName = attribute, Enabled = isEnabled },
+        });
 
         async Task<string> Rejection(string attribute, bool isEnabled) =>
             (await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Set(attribute, isEnabled))).Message;

@@ -6,7 +6,7 @@ using Dynamo.Core;
 namespace Dynamo.DynamoDb.Tests;
 
 /// <summary>The validation of CreateTable and UpdateTable, and the stored form of a definition.</summary>
-/// <remarks>In the requests, ' stands for ", and <c>pk:HASH</c> or <c>pk:S</c> for a key element or a definition.</remarks>
+/// <remarks>' stands for ", and <c>pk:HASH</c> or <c>pk:S</c> for a key element or an attribute definition.</remarks>
 public sealed partial class TableValidationTests
 {
     private const string Valid = "'TableName':'orders','BillingMode':'PAY_PER_REQUEST',"
@@ -25,19 +25,23 @@ public sealed partial class TableValidationTests
     [InlineData("'AttributeDefinitions':[pk:S,sk:N,sk:S]", "two attributes with the same name")]
     [InlineData("'BillingMode':null", "must both be specified when BillingMode is PROVISIONED")]
     [InlineData(Units, "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified")]
-    [InlineData("'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'NEW_IMAGE'}", "does not implement streams")]
+    [InlineData("'StreamSpecification':{'StreamEnabled':true}", "does not implement streams")]
     [InlineData("'ResourcePolicy':'{}'", "does not implement IAM policies")]
     [InlineData("'Tags':[{'Key':'a','Value':''},{'Key':'a','Value':''}]", "Duplicate Tag Key")]
     [InlineData("'GlobalSecondaryIndexes':[]", "List of GlobalSecondaryIndexes is empty")]
-    [InlineData("'GlobalSecondaryIndexes':[{" + Index + ",'KeySchema':[sk:HASH]," + Units + "}]", "should not be specified")]
-    [InlineData("'GlobalSecondaryIndexes':[{'IndexName':'idx','KeySchema':[sk:HASH],'Projection':{}}]", "Unknown ProjectionType")]
-    [InlineData("'LocalSecondaryIndexes':[{" + Index + ",'KeySchema':[pk:HASH]}]", "does not have a range key for index: idx")]
+    [InlineData("'GlobalSecondaryIndexes':[{" + Index + ",'KeySchema':[sk:HASH]," + Units + "}]",
+        "should not be specified")]
+    [InlineData("'GlobalSecondaryIndexes':[{'IndexName':'idx','KeySchema':[sk:HASH],'Projection':{}}]",
+        "Unknown ProjectionType")]
+    [InlineData("'LocalSecondaryIndexes':[{" + Index + ",'KeySchema':[pk:HASH]}]",
+        "does not have a range key for index: idx")]
     [InlineData("'LocalSecondaryIndexes':[{" + Index + ",'KeySchema':[sk:HASH,pk:RANGE]}]", "same leading hash key")]
     [InlineData(
         "'AttributeDefinitions':[pk:S,sk:N,a:S],'GlobalSecondaryIndexes':[{" + Index + ",'KeySchema':[sk:HASH]}]",
         "Some AttributeDefinitions are not used")]
     [InlineData(
-        "'AttributeDefinitions':[pk:S,sk:N,a:S],'GlobalSecondaryIndexes':[{" + Index + ",'KeySchema':[a:HASH,pk:RANGE,sk:HASH]}]",
+        "'AttributeDefinitions':[pk:S,sk:N,a:S],"
+        + "'GlobalSecondaryIndexes':[{" + Index + ",'KeySchema':[a:HASH,pk:RANGE,sk:HASH]}]",
         "must precede the RANGE key types")]
     [InlineData(
         "'AttributeDefinitions':[pk:S,sk:N,a:S,b:S,c:S],"
@@ -57,7 +61,8 @@ public sealed partial class TableValidationTests
     [InlineData("'ReplicaUpdates':[{'Create':{'RegionName':'eu-west-1'}}]", "Validation", "global tables")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{}]", "Validation", "must not be null")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'idx'}}]", "ResourceNotFound", "Index idx")]
-    [InlineData("'GlobalSecondaryIndexUpdates':[{'Create':{" + Index + ",'KeySchema':[sk:HASH]}}]", "Validation", "already exists")]
+    [InlineData("'GlobalSecondaryIndexUpdates':[{'Create':{" + Index + ",'KeySchema':[sk:HASH]}}]",
+        "Validation", "already exists")]
     [InlineData(
         "'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'one'}},{'Delete':{'IndexName':'two'}}]",
         "LimitExceeded", "Only 1 online index")]
