@@ -72,7 +72,7 @@ internal static class BatchOperations
         foreach (var (change, _) in results)
             if (change is not null) capacity.AddWrite(change);
         capacity.WriteListTo(response);
-        metrics.WriteTo(response, [.. writes.Where((_, i) => results[i].Rejection is null)]);
+        await metrics.Write(call, [.. writes.Where((_, i) => results[i].Rejection is null)]).ConfigureAwait(false);
     }
 
     private static List<TableReads> ReadTableReads(RequestReader request)
@@ -200,7 +200,8 @@ internal static class BatchOperations
         {
             return (await operation.ConfigureAwait(false), null);
         }
-        catch (ApiException error) when (error is { Code: "ThrottlingException" } or { Status: 503 })
+        catch (ApiException error)
+            when (error is { Code: "ThrottlingException" or "TransactionConflictException" } or { Status: 503 })
         {
             return (null, error);
         }

@@ -79,13 +79,8 @@ internal sealed class ConsumedCapacity
             : WriteUnits(old, next);
     }
 
-    private static Item? EntryOf(TableDefinition table, IndexDefinition index, Item? item)
-    {
-        if (item is null || IndexTerms.TermOf(index, item) is null) return null;
-        return index.Projection == ProjectionType.All
-            ? item
-            : item.Only(table.Keys.Concat(index.Keys).Select(static key => key.Name).Union(index.NonKeyAttributes));
-    }
+    private static Item? EntryOf(TableDefinition table, IndexDefinition index, Item? item) =>
+        item is null || IndexTerms.TermOf(index, item) is null ? null : new ReadTarget(table, index).Project(item);
 
     private void WriteTable(Utf8JsonWriter writer, string table, List<Charge> charges)
     {

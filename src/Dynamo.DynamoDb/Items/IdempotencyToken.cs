@@ -62,6 +62,7 @@ internal sealed class IdempotencyToken(ApiCall call, string name)
             };
             var outcome = await call.Node.Execute(write).ConfigureAwait(false);
             if (outcome is Stored) return true;
+            if (outcome is TimedOut { IsLocked: true }) throw InProgress();
             if (outcome is not ConditionFailed) throw ApiException.From(outcome);
             seen = await Read().ConfigureAwait(false);
         }

@@ -53,7 +53,7 @@ internal static class ItemOperations
             call.Response.WriteItem("Attributes", attributes);
         capacity.AddWrite(change);
         capacity.WriteTo(call.Response);
-        metrics.WriteTo(call.Response, write);
+        await metrics.Write(call, write).ConfigureAwait(false);
     }
 
     private static Item? ReturnedAttributes(string? returned, ItemChange change, Update? update) => returned switch

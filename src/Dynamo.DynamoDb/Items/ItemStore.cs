@@ -16,14 +16,6 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(
         await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false));
 
-    /// <summary>Replaces or deletes an item if it is unchanged. Returns false if it has changed.</summary>
-    /// <param name="key">The item's key.</param>
-    /// <param name="expected">The item as it was read, or null if it did not exist.</param>
-    /// <param name="next">The result of <see cref="StoredItem.Encode"/>, or null to delete the item.</param>
-    /// <param name="timeout">The time that the write may take.</param>
-    public Task<bool> CompareAndSet(Key key, StoredItem? expected, Value? next, TimeSpan timeout) =>
-        Write(key, next, WriteCondition.Unchanged, expected?.Context ?? default, timeout);
-
     /// <summary>Applies a put, update or delete at most once.</summary>
     /// <param name="call">The call, which supplies the deadline and the catalog.</param>
     /// <param name="write">The write.</param>

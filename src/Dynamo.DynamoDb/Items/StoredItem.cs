@@ -47,7 +47,4 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
             ? Item.FromBytes(payload[from.Position..])
             : throw new InvalidDataException($"A stored item is damaged, or has the unknown format {format}.");
     }
-
-    /// <summary>Returns the size of the item in a value, as DynamoDB counts it.</summary>
-    public static int SizeOf(Value value) => Decode(value).Size;
 }

@@ -77,7 +77,7 @@ internal static class TransactionOperations
         }
 
         capacity.WriteListTo(call.Response);
-        metrics.WriteTo(call.Response, writes);
+        await metrics.Write(call, writes).ConfigureAwait(false);
     }
 
     /// <summary>Throws if items are too large for one transaction.</summary>
