@@ -64,7 +64,8 @@ internal sealed class ChaosCommand : RootCommand
 
     private readonly Option<bool> _dynamoDb = new("--dynamodb")
     {
-        Description = "Run transfers and conditional writes through the AWS SDK, and compare each index with its table.",
+        Description =
+            "Run transfers and conditional writes through the AWS SDK, and compare each index with its table.",
     };
 
     private readonly Option<bool> _watch = new("--watch")

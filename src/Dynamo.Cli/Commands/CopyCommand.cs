@@ -76,7 +76,8 @@ internal sealed class CopyCommand
         "--table", "TABLE", "Copy this table. Repeatable. Default: all tables, unless --type or --bucket is given.");
 
     private readonly Option<string?> _region = Valued<string?>(
-        "--from-region", "REGION", "Sign requests to DynamoDB for this region. Default: from the URL, then AWS_REGION.");
+        "--from-region", "REGION",
+        "Sign requests to DynamoDB for this region. Default: from the URL, then AWS_REGION.");
 
     private readonly Option<int?> _rate =
         Valued<int?>("--rate", "KEYS", "Write, or verify, at most this many keys per second. Default: no limit.");
@@ -214,7 +215,8 @@ internal sealed class CopyCommand
         return CopyTarget.Open(node, access, Retry, cancel);
     }
 
-    private async Task Copy(ParseResult parse, CopyOptions options, CopyReport report, Func<CopyNotes, string, Task> run)
+    private async Task Copy(
+        ParseResult parse, CopyOptions options, CopyReport report, Func<CopyNotes, string, Task> run)
     {
         var path = options.IsDryRun || options.IsOwnBackup
             ? CopyNotes.Temporary : Files.Trim(parse.GetValue(_notes)!);

@@ -50,13 +50,15 @@ internal sealed class CheckpointValidator(
     public static void ValidateImport(CopyNotes checkpoint, string path, string sourceId, CopyTarget target)
     {
         var pair = $"{sourceId} > {target.Reader.Id}";
-        if (checkpoint.GetSetting(Pair) is { } recorded && recorded != pair) throw OtherCopy(path, recorded, pair, "Name");
+        if (checkpoint.GetSetting(Pair) is { } recorded && recorded != pair)
+            throw OtherCopy(path, recorded, pair, "Name");
         checkpoint.Keep(Pair, pair);
     }
 
     private static CommandFailure OtherCopy(string path, string recorded, string pair, string remedy) => new(
         ExitCode.Usage,
-        $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. {remedy} another file with --notes.");
+        $"{path} is the checkpoint of another copy, {recorded}; this one is {pair}. "
+        + $"{remedy} another file with --notes.");
 
     // Riak has no cluster id. It is the same cluster as long as it shares a member with an earlier run.
     private void Identify(RiakSource riak, string? named, string? recorded)

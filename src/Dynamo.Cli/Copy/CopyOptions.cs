@@ -19,7 +19,8 @@ internal sealed record CopyOptions
     public bool IncludesBuckets => Tables.Count == 0 || Types.Count + Buckets.Count > 0;
 
     /// <summary>Whether any table is selected. Naming only other types or buckets excludes them.</summary>
-    public bool IncludesTables => Tables.Count > 0 || Types.Count + Buckets.Count == 0 || Types.Contains(TableType.Name);
+    public bool IncludesTables => Tables.Count > 0 || Types.Count + Buckets.Count == 0
+        || Types.Contains(TableType.Name);
 
     /// <summary>Whether to delete copied keys that the source no longer has.</summary>
     public bool Deletes { get; init; }

@@ -62,7 +62,8 @@ internal sealed class CopyRun
         }
 
         if (_options.IncludesTables && _source is not RiakSource)
-            await new TableCopier(new StoredTables(_source), new(_target, _checkpoint, _options, _report), _run).Run(cancel);
+            await new TableCopier(new StoredTables(_source), new(_target, _checkpoint, _options, _report), _run)
+                .Run(cancel);
         selection.ReportUnmatched();
     }
 

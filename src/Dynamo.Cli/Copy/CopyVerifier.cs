@@ -33,7 +33,8 @@ internal sealed class CopyVerifier(ICopySource source, CopyTarget target, CopyOp
         // Riak cannot list its types.
         if (options is { Types.Count: 0, Buckets.Count: 0, Tables.Count: 0 } && source is not RiakSource)
         {
-            foreach (var name in target.Types.Keys.Except(types.Select(static type => type.Name).Append(TableType.Name)))
+            var expected = types.Select(static type => type.Name).Append(TableType.Name);
+            foreach (var name in target.Types.Keys.Except(expected))
                 report.Fail(name, "the bucket type exists only in the target.");
         }
 

@@ -52,9 +52,13 @@ public abstract class TableCopyFixture : CopyFixture
         return _clients[cluster.DynamoDbUrl] = new(new BasicAWSCredentials("test", "test"), config);
     }
 
-    private protected Task<ToolRun> Import(string endpoint, EmbeddedCluster to, params string[] options) => ToolRun.With(
-        Credentials,
-        ["copy", "--from", $"dynamodb+{endpoint}", "--url", to["node1"].Url, "--notes", PathOf("notes"), .. options]);
+    private protected Task<ToolRun> Import(string endpoint, EmbeddedCluster to, params string[] options) =>
+        ToolRun.With(
+            Credentials,
+            [
+                "copy", "--from", $"dynamodb+{endpoint}", "--url", to["node1"].Url, "--notes", PathOf("notes"),
+                .. options,
+            ]);
 
     /// <summary>Creates a table with a local and a global index, a tag, a TTL setting and the items 1 to 3.</summary>
     protected async Task CreateFilled(EmbeddedCluster cluster, string table = Orders)
@@ -92,7 +96,8 @@ public abstract class TableCopyFixture : CopyFixture
         {
             L =
             [
-                new(""), new() { N = "1234567890123456789012345678901234567.8" }, new() { B = new MemoryStream([1, 2]) },
+                new(""), new() { N = "1234567890123456789012345678901234567.8" },
+                new() { B = new MemoryStream([1, 2]) },
                 new() { BOOL = false }, new() { NULL = true }, new() { L = [] }, new() { M = [] },
                 new() { M = new() { ["é\""] = new() { SS = ["a", "😀"] } } }, new() { NS = ["1", "-0.5"] },
                 new() { BS = [new MemoryStream([0])] },
@@ -101,7 +106,7 @@ public abstract class TableCopyFixture : CopyFixture
         return Sdk(cluster).PutItemAsync(table, item);
     }
 
-    /// <summary>Returns the number and the state of each item of a table or an index, such as "1=open 2=paid".</summary>
+    /// <summary>Returns the number and state of each item of a table or index, such as "1=open 2=paid".</summary>
     protected async Task<string> States(EmbeddedCluster cluster, string? index = null, string table = Orders)
     {
         var page = await Sdk(cluster).ScanAsync(new ScanRequest(table) { IndexName = index });
@@ -109,7 +114,7 @@ public abstract class TableCopyFixture : CopyFixture
             .Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Asserts that a cluster has the table of <see cref="CreateFilled"/>, with the given first item.</summary>
+    /// <summary>Asserts that a cluster has the table of <see cref="CreateFilled"/>, with this first item.</summary>
     protected async Task AssertFilled(EmbeddedCluster cluster, string firstItem)
     {
         foreach (var index in (string?[])[null, "local", "by-state"])
@@ -117,9 +122,11 @@ public abstract class TableCopyFixture : CopyFixture
         Assert.Equal(firstItem, await FirstItem(cluster));
         var table = (await Sdk(cluster).DescribeTableAsync(Orders)).Table;
         Assert.Equal(["all"], Assert.Single(table.GlobalSecondaryIndexes).Projection.NonKeyAttributes);
-        var tag = Assert.Single((await Sdk(cluster).ListTagsOfResourceAsync(new() { ResourceArn = table.TableArn })).Tags);
+        var tag = Assert.Single(
+            (await Sdk(cluster).ListTagsOfResourceAsync(new() { ResourceArn = table.TableArn })).Tags);
         Assert.Equal(("team", "shop"), (tag.Key, tag.Value));
-        Assert.Equal("expires", (await Sdk(cluster).DescribeTimeToLiveAsync(Orders)).TimeToLiveDescription.AttributeName);
+        Assert.Equal(
+            "expires", (await Sdk(cluster).DescribeTimeToLiveAsync(Orders)).TimeToLiveDescription.AttributeName);
     }
 
     /// <summary>Returns the item 1 as JSON.</summary>

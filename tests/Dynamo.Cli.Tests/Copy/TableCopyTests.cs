@@ -15,19 +15,23 @@ public sealed class TableCopyTests : TableCopyFixture
         var from = source["node1"].Url;
         await CreateFilled(source);
         Assert.Contains("table/orders: 3 keys\n", Exits(0, await Copy(from, target, "--dry-run")).Text);
-        Assert.Equal("table/orders: the table is missing in the target.\n", Exits(1, await Copy(from, target, "--verify")).Error);
+        Assert.Equal("table/orders: the table is missing in the target.\n",
+            Exits(1, await Copy(from, target, "--verify")).Error);
         Assert.Contains("table/orders: 3 keys, 3 copied", Exits(0, await Copy(from, target)).Text);
         await AssertFilled(target, await FirstItem(source));
         Assert.Contains("3 keys compared: no differences", Exits(0, await Copy(from, target, "--verify")).Text);
 
+        var byOwner = new CreateGlobalSecondaryIndexAction
+        {
+            IndexName = "by-owner",
+            KeySchema = [new("owner", KeyType.HASH)],
+            Projection = new() { ProjectionType = ProjectionType.ALL },
+        };
         await Sdk(source).UpdateTableAsync(new UpdateTableRequest
         {
             TableName = Orders,
             AttributeDefinitions = [new("owner", "S")],
-            GlobalSecondaryIndexUpdates =
-            [
-                new() { Create = new() { IndexName = "by-owner", KeySchema = [new("owner", KeyType.HASH)], Projection = new() { ProjectionType = "ALL" } } },
-            ],
+            GlobalSecondaryIndexUpdates = [new() { Create = byOwner }],
         });
         Assert.Contains("the index by-owner is global", Exits(1, await Copy(from, target, "--verify")).Error);
         Assert.Contains("the table is updated", Exits(0, await Copy(from, target)).Text);
@@ -48,7 +52,8 @@ public sealed class TableCopyTests : TableCopyFixture
         Assert.Equal("1=paid 2=mine 4=mine", await States(target, "by-owner"));
 
         await Sdk(target).DeleteItemAsync(Orders, KeyOf(1));
-        var differences = Exits(1, await Copy(from, target, "--verify")).Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var differences = Exits(1, await Copy(from, target, "--verify")).Error.Split(
+            '\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(
             ["\"1\"}}: missing in the target.", "\"2\"}}: items differ.", "\"4\"}}: only in the target."],
             differences.Select(static line => line.Split("\"N\":")[1]).Order(StringComparer.Ordinal));
@@ -69,13 +74,15 @@ public sealed class TableCopyTests : TableCopyFixture
         Exits(0, await Copy(from, target, "--table", "users"));
         Assert.Equal("", await Read(target, "carts", "ann"));
         Assert.Contains("no such table", Exits(1, await Copy(from, target, "--table", "nothing")).Error);
-        Assert.StartsWith("table/orders: The target has another table", Exits(1, await Copy(from, target, "--deletes")).Error);
+        Assert.StartsWith(
+            "table/orders: The target has another table", Exits(1, await Copy(from, target, "--deletes")).Error);
 
         Assert.Equal("milk", await Read(target, "carts", "ann"));
         foreach (var table in (string[])[Orders, "users", "own"])
             Assert.Equal("1=open 2=open 3=open", await States(target, table: table));
         Exits(0, await Copy(from, target, "--verify", "--table", "users"));
-        Assert.Contains("table/own: the table exists only in the target.", Exits(1, await Copy(from, target, "--verify")).Error);
+        Assert.Contains(
+            "table/own: the table exists only in the target.", Exits(1, await Copy(from, target, "--verify")).Error);
     }
 
     [Fact]
@@ -92,7 +99,8 @@ public sealed class TableCopyTests : TableCopyFixture
 
         // The old id is being purged, so the restored table needs another.
         var deleted = (await Sdk(source).DeleteTableAsync(Orders)).TableDescription;
-        Assert.Contains("no longer has this table", Exits(1, await Copy(source["node1"].Url, target, "--deletes")).Error);
+        Assert.Contains(
+            "no longer has this table", Exits(1, await Copy(source["node1"].Url, target, "--deletes")).Error);
         Exits(0, await Copy(backups, source));
         await AssertFilled(source, item);
         Assert.NotEqual(deleted.TableId, (await Sdk(source).DescribeTableAsync(Orders)).Table.TableId);
@@ -104,11 +112,13 @@ public sealed class TableCopyTests : TableCopyFixture
         source.Kill("node1");
         var data = Path.Combine(DataFolderOf(source), "node1");
         Directory.Delete(data, recursive: true);
-        Exits(0, await ToolRun.Of("restore", "--from", Path.Combine(backups, "node1"), "--data", data, "--whole-cluster"));
+        Exits(0,
+            await ToolRun.Of("restore", "--from", Path.Combine(backups, "node1"), "--data", data, "--whole-cluster"));
         source.Restart("node1");
         await Eventually("the loss is accepted", async () => (await ToolRun.Of(
             "bucket-type", "accept-loss", TableType.Name, "--confirm", "--url", source["node1"].Url)).ExitCode == 0);
-        await Eventually("the cached definition has expired", async () => await States(source) == "1=open 2=open 3=open");
+        await Eventually(
+            "the cached definition has expired", async () => await States(source) == "1=open 2=open 3=open");
         await AssertFilled(source, item);
         Exits(0, await Copy(backups, source, "--verify"));
     }

@@ -16,7 +16,8 @@ public sealed class TableImportTests : TableCopyFixture
     {
         var (source, target) = (await StartWithTables("old"), await StartWithTables("new"));
         await CreateFilled(source);
-        var errors = new Queue<string?>([null, "ProvisionedThroughputExceededException", null, "AccessDeniedException"]);
+        var errors = new Queue<string?>(
+            [null, "ProvisionedThroughputExceededException", null, "AccessDeniedException"]);
         await using var proxy = await StartProxy(source.DynamoDbUrl, errors);
         var from = proxy.Urls.Single();
 
@@ -34,7 +35,8 @@ public sealed class TableImportTests : TableCopyFixture
         Exits(1, await Import(from, target));
         await Put(source, 1, "paid");
         await Sdk(source).DeleteItemAsync(Orders, KeyOf(2));
-        Assert.Contains("2 keys, 1 copied, 1 unchanged; 1 deleted", Exits(0, await Import(from, target, "--deletes")).Text);
+        Assert.Contains(
+            "2 keys, 1 copied, 1 unchanged; 1 deleted", Exits(0, await Import(from, target, "--deletes")).Text);
         Exits(0, await Import(from, target, "--verify"));
 
         // The checkpoint must not make a run skip the items of a table that was deleted in the target.
@@ -51,13 +53,15 @@ public sealed class TableImportTests : TableCopyFixture
         var endpoint = cluster.DynamoDbUrl;
 
         Assert.Contains("must name the endpoint", Exits(2, await Import("", cluster)).Error);
-        var withPassword = Exits(2, await Import(endpoint.Replace("//", "//ann:secret@", StringComparison.Ordinal), cluster));
+        var withPassword = Exits(
+            2, await Import(endpoint.Replace("//", "//ann:secret@", StringComparison.Ordinal), cluster));
         Assert.DoesNotContain("secret", withPassword.Error);
         Assert.Contains("--bucket does not apply", Exits(2, await Import(endpoint, cluster, "--bucket", "b")).Error);
         Assert.Contains("No tables were found", Exits(1, await Import(endpoint, cluster)).Error);
         Assert.Contains("No tables were found", Exits(1, await Import(endpoint, cluster, "--verify")).Error);
         var anonymous = await ToolRun.With(
-            new() { ["AWS_ACCESS_KEY_ID"] = "" }, "copy", "--from", $"dynamodb+{endpoint}", "--url", cluster["node1"].Url);
+            new() { ["AWS_ACCESS_KEY_ID"] = "" }, "copy", "--from", $"dynamodb+{endpoint}", "--url",
+            cluster["node1"].Url);
         Assert.StartsWith("Set AWS_ACCESS_KEY_ID", Exits(2, anonymous).Error);
     }
 
@@ -69,7 +73,10 @@ public sealed class TableImportTests : TableCopyFixture
     public void The_region_comes_from_the_option_then_the_host_then_the_environment(
         string url, string? option, string expected)
     {
-        var terminal = new Terminal(Stream.Null, TextWriter.Null, interactive: false) { Environment = static _ => "variable" };
+        var terminal = new Terminal(Stream.Null, TextWriter.Null, interactive: false)
+        {
+            Environment = static _ => "variable",
+        };
 
         Assert.Equal(expected, DynamoDbEndpoint.Parse($"dynamodb+{url}", option, terminal)!.Region);
     }
@@ -97,7 +104,8 @@ public sealed class TableImportTests : TableCopyFixture
             }
 
             using var client = new HttpClient { DefaultRequestHeaders = { { "X-Amz-Target", operation } } };
-            using var content = new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/x-amz-json-1.0"));
+            using var content = new StringContent(
+                body.ToJsonString(), new MediaTypeHeaderValue("application/x-amz-json-1.0"));
             using var response = await client.PostAsync(endpoint, content);
             http.Response.StatusCode = (int)response.StatusCode;
             await response.Content.CopyToAsync(http.Response.Body);

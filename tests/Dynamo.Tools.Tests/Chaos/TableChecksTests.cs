@@ -49,8 +49,10 @@ public class TableChecksTests
         static RegisterOutcome? OutcomeOf(HttpStatusCode status) =>
             SdkConnections.OutcomeOf(new AmazonDynamoDBException("") { StatusCode = status });
 
-        static RegisterOutcome? Canceled(string reason) => SdkConnections.OutcomeOf(
-            new TransactionCanceledException("") { CancellationReasons = [new() { Code = "None" }, new() { Code = reason }] });
+        static RegisterOutcome? Canceled(string reason) => SdkConnections.OutcomeOf(new TransactionCanceledException("")
+        {
+            CancellationReasons = [new() { Code = "None" }, new() { Code = reason }],
+        });
     }
 
     private static RegisterOperation Put(long id, string key) => new()

@@ -70,7 +70,8 @@ internal sealed class TablesBench(Uri[] nodes) : IDisposable
             Interlocked.Add(ref items, count);
         });
         var report = load.Report();
-        if (report.Measured.All is { } all) Session.PrintFigures(new() { ["items_per_op"] = (double)items / all.Count });
+        if (report.Measured.All is { } all)
+            Session.PrintFigures(new() { ["items_per_op"] = (double)items / all.Count });
         return report;
     }
 

@@ -4,7 +4,7 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Measures the DynamoDB API with items of 1 KB, on three durable replicas with 64 requests in flight.</summary>
+/// <summary>Measures the DynamoDB API with items of 1 KB, three durable replicas and 64 requests in flight.</summary>
 internal static class DynamoDbScenario
 {
     /// <summary>The schedule of both parts.</summary>
@@ -16,7 +16,7 @@ internal static class DynamoDbScenario
     private static readonly string[] ItemWorkloads = ["put", "get"], PageWorkloads = ["query", "scan"];
     private static readonly string[] Routes = ["leader", "all"];
 
-    /// <summary>The ratios to etcd with whichever routing was faster, and of the large table to the small one.</summary>
+    /// <summary>The ratios to etcd with its faster routing, and of the large table to the small one.</summary>
     public static IEnumerable<Comparison> Comparisons =>
     [
         .. ItemWorkloads.SelectMany(static workload => (Comparison[])

@@ -68,7 +68,7 @@ internal abstract class Bank : IDisposable
 
     public abstract void Dispose();
 
-    /// <summary>Sends a read, and returns it with its outcome and values, and the contexts if the API has any.</summary>
+    /// <summary>Sends a read, and returns it with its outcome and values, and any contexts.</summary>
     protected abstract Task<(MapOperation Read, string[] Contexts)> SendRead(int node, MapOperation read);
 
     /// <summary>Sends a commit, and returns it with its outcome.</summary>

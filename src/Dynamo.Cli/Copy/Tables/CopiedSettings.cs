@@ -66,7 +66,8 @@ internal static class CopiedSettings
         foreach (var index in table.Indexes)
         {
             settings[$"the index {index.Name}"] = SchemaOf(index);
-            if (!index.Throughput.IsEmpty) settings[$"the capacity of the index {index.Name}"] = Format(index.Throughput);
+            if (!index.Throughput.IsEmpty)
+                settings[$"the capacity of the index {index.Name}"] = Format(index.Throughput);
         }
 
         return settings;
@@ -80,7 +81,8 @@ internal static class CopiedSettings
         $"({string.Join(", ", keys.Select(static key => $"{key.Name}:{key.Type}"))})";
 
     private static string Format(Throughput throughput) =>
-        $"{Format(throughput.Provisioned)} provisioned, {Format(throughput.Maximum)} at most, {Format(throughput.Warm)} warm";
+        $"{Format(throughput.Provisioned)} provisioned, {Format(throughput.Maximum)} at most, "
+        + $"{Format(throughput.Warm)} warm";
 
     private static string Format(Units? units) => $"{units?.Read ?? 0}/{units?.Write ?? 0}";
 }

@@ -45,7 +45,8 @@ internal sealed class DefinitionCopier(TableRun run)
         var (copy, version) = await _target.ReadDefinition(table.Name, cancel);
         if (copy is { IsDeleting: true })
             throw new CommandFailure(ExitCode.Failure, "The table is being deleted in the target. Run the copy again.");
-        if (copy is null || (IdsFor(table).Contains(copy.Id) && copy.Keys.SequenceEqual(table.Keys))) return (copy, version);
+        if (copy is null || (IdsFor(table).Contains(copy.Id) && copy.Keys.SequenceEqual(table.Keys)))
+            return (copy, version);
         throw new CommandFailure(
             ExitCode.Failure,
             "The target has another table of this name, which was left unchanged. Nothing was copied into it. "
@@ -104,7 +105,7 @@ internal sealed class DefinitionCopier(TableRun run)
                 Region = table.Region,
             };
             copy = CopiedSettings.Apply(table, copy);
-            copy = copy with { Indexes = [.. copy.Indexes.Select(static index => index with { IsBackfilling = false })] };
+            foreach (var index in copy.Indexes) copy = copy.WithChanged(index with { IsBackfilling = false });
 
             // Whatever earlier runs copied was deleted with the table.
             foreach (var keys in Unseen(run.Checkpoint, copy, long.MaxValue))
@@ -115,7 +116,8 @@ internal sealed class DefinitionCopier(TableRun run)
         }
 
         throw new CommandFailure(
-            ExitCode.Failure, $"{MaxRecreations} deleted copies of it are still being purged. Run the copy again later.");
+            ExitCode.Failure,
+            $"{MaxRecreations} deleted copies of it are still being purged. Run the copy again later.");
     }
 
     private async Task CreateType(CancellationToken cancel)
@@ -133,13 +135,15 @@ internal sealed class DefinitionCopier(TableRun run)
         }
     }
 
-    private async Task<TableDefinition> Write(TableDefinition copy, ulong version, string verb, CancellationToken cancel)
+    private async Task<TableDefinition> Write(
+        TableDefinition copy, ulong version, string verb, CancellationToken cancel)
     {
         var value = ItemCopier.Sibling(TableCodec.Encode(copy));
         var error = await run.Target.Replace(TableType.CatalogKey(copy.Name), value, version, cancel);
         var stored = await _target.Describe(copy.Name, cancel);
         if (stored?.Id != copy.Id || CopiedSettings.Digest(stored) != CopiedSettings.Digest(copy))
-            throw new CommandFailure(ExitCode.Failure, $"The table cannot be {verb}. {error ?? "It changed in the target."}");
+            throw new CommandFailure(
+                ExitCode.Failure, $"The table cannot be {verb}. {error ?? "It changed in the target."}");
         run.Report.Print($"{TableSelection.Subject(copy.Name)}: the table is {verb}.");
         return stored;
     }

@@ -49,7 +49,8 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
     /// <exception cref="CommandFailure">The credentials are not set.</exception>
     public AmazonDynamoDBClient CreateClient(NodeAccess access, Terminal terminal)
     {
-        if (terminal.Variable("AWS_ACCESS_KEY_ID") is not { } id || terminal.Variable("AWS_SECRET_ACCESS_KEY") is not { } secret)
+        if (terminal.Variable("AWS_ACCESS_KEY_ID") is not { } id
+            || terminal.Variable("AWS_SECRET_ACCESS_KEY") is not { } secret)
         {
             throw new CommandFailure(
                 ExitCode.Usage,
@@ -74,7 +75,8 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
         });
     }
 
-    [GeneratedRegex(@"(^|\.)(dynamodb|dynamodb-fips|ddb)\.(?<region>[a-z0-9-]+)\.(vpce\.)?(amazonaws\.com(\.cn)?|api\.aws)$")]
+    [GeneratedRegex(
+        @"(^|\.)(dynamodb|dynamodb-fips|ddb)\.(?<region>[a-z0-9-]+)\.(vpce\.)?(amazonaws\.com(\.cn)?|api\.aws)$")]
     private static partial Regex AwsHost();
 
     private sealed class Connections(Uri url, NodeAccess access) : HttpClientFactory

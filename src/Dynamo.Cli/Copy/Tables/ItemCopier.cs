@@ -50,7 +50,8 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
     /// <summary>Deletes copied items that the source no longer has, unless they have changed in the target.</summary>
     public async Task Delete(IReadOnlyList<Key> keys, CancellationToken cancel)
     {
-        var entries = keys.Zip(run.Checkpoint.Find(keys), static (key, note) => new Entry(key, null, note.Tag)).ToList();
+        var entries = keys.Zip(run.Checkpoint.Find(keys), static (key, note) => new Entry(key, null, note.Tag))
+            .ToList();
         await ReadTarget(entries, cancel);
         if (entries.Find(static entry => entry.Target.IsError) is { } unread)
             throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {unread.Target.Error}");
@@ -64,7 +65,8 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
         }
 
         run.Checkpoint.Keep(
-            pass, entries.Where(static entry => entry.Error is null).Select(static entry => (entry.Key, "", Record.Empty)));
+            pass, entries.Where(static entry => entry.Error is null)
+                .Select(static entry => (entry.Key, "", Record.Empty)));
     }
 
     private static void Confirm(Entry entry)

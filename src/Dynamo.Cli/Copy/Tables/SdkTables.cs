@@ -9,7 +9,7 @@ namespace Dynamo.Cli.Copy.Tables;
 /// <summary>Converts the AWS SDK's description of a table into a definition.</summary>
 internal static class SdkTables
 {
-    /// <summary>Returns the definition. Warm throughput is left out, because DynamoDB raises it with the load.</summary>
+    /// <summary>Returns the definition, without warm throughput, which DynamoDB raises with the load.</summary>
     public static TableDefinition DefinitionOf(
         Sdk.TableDescription table, Sdk.TimeToLiveDescription? timeToLive, IEnumerable<Sdk.Tag> tags, string region)
     {
@@ -17,8 +17,9 @@ internal static class SdkTables
         var indexes = new List<IndexDefinition>();
         foreach (var index in table.LocalSecondaryIndexes ?? [])
             indexes.Add(IndexOf(index.IndexName, isLocal: true, index.KeySchema, index.Projection));
-        foreach (var index in (table.GlobalSecondaryIndexes ?? []).Where(static i => i.IndexStatus != IndexStatus.DELETING))
+        foreach (var index in table.GlobalSecondaryIndexes ?? [])
         {
+            if (index.IndexStatus == IndexStatus.DELETING) continue;
             indexes.Add(IndexOf(index.IndexName, isLocal: false, index.KeySchema, index.Projection) with
             {
                 Throughput = ThroughputOf(isOnDemand, index.ProvisionedThroughput, index.OnDemandThroughput),
@@ -46,7 +47,8 @@ internal static class SdkTables
             },
         };
 
-        IndexDefinition IndexOf(string name, bool isLocal, List<Sdk.KeySchemaElement> keys, Sdk.Projection projection) =>
+        IndexDefinition IndexOf(
+            string name, bool isLocal, List<Sdk.KeySchemaElement> keys, Sdk.Projection projection) =>
             new(name, indexes.Count + 1, isLocal, KeysOf(keys, KeyType.HASH), KeysOf(keys, KeyType.RANGE))
             {
                 Projection = projection.ProjectionType?.Value switch
@@ -82,6 +84,8 @@ internal static class SdkTables
     private static Throughput ThroughputOf(
         bool isOnDemand, Sdk.ProvisionedThroughputDescription? provisioned, Sdk.OnDemandThroughput? maximum) =>
         isOnDemand
-            ? new Throughput(Maximum: maximum is null ? null : new(maximum.MaxReadRequestUnits, maximum.MaxWriteRequestUnits))
-            : new Throughput(provisioned is null ? null : new(provisioned.ReadCapacityUnits, provisioned.WriteCapacityUnits));
+            ? new Throughput(
+                Maximum: maximum is null ? null : new(maximum.MaxReadRequestUnits, maximum.MaxWriteRequestUnits))
+            : new Throughput(
+                provisioned is null ? null : new(provisioned.ReadCapacityUnits, provisioned.WriteCapacityUnits));
 }

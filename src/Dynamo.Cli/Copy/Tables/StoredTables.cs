@@ -65,7 +65,8 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     public async IAsyncEnumerable<ItemPage> Scan(
         TableDefinition table, string? position, [EnumeratorCancellation] CancellationToken cancel)
     {
-        if (store.CheckCompleteness(TableType.Name, null) is { } gap) yield return new ItemPage([]) { Errors = [gap.Message] };
+        if (store.CheckCompleteness(TableType.Name, null) is { } gap)
+            yield return new ItemPage([]) { Errors = [gap.Message] };
         await foreach (var keys in Keys(BucketOf(table), cancel))
         {
             var responses = await Read(keys, cancel);

@@ -27,7 +27,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
     /// <exception cref="CommandFailure">The source or the target has become unreachable.</exception>
     public async Task Run(CancellationToken cancel)
     {
-        var names = await _selection.ForEach(table => run.Options.IsDryRun ? Count(table, cancel) : Copy(table, cancel), cancel);
+        var names = await _selection.ForEach(
+            table => run.Options.IsDryRun ? Count(table, cancel) : Copy(table, cancel), cancel);
         if (names is not null && run.Options is { Deletes: true, Tables.Count: 0 })
             await _selection.Try("tables", () => ReportDeletedTables(names, cancel));
     }
@@ -49,7 +50,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
 
         // The last run must see every item, so it does not continue a scan that began while writes were allowed.
         if (pass is not null && pass.Deletes == run.Options.Deletes)
-            run.Report.Print($"{TableSelection.Subject(table.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
+            run.Report.Print(
+                $"{TableSelection.Subject(table.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
         else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0);
 
         run.Checkpoint.Forget(note);
@@ -70,7 +72,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         // If the scan is incomplete, an item that it lacks has not necessarily been deleted.
         if (tally.IsComplete)
         {
-            if (run.Options.Deletes) await InBatches(DefinitionCopier.Unseen(run.Checkpoint, copy, pass.Number), items.Delete, cancel);
+            if (run.Options.Deletes)
+                await InBatches(DefinitionCopier.Unseen(run.Checkpoint, copy, pass.Number), items.Delete, cancel);
             tally.Gone = run.Checkpoint.CountUnseen(DefinitionCopier.AnyKeyOf(copy), pass.Number);
         }
 
@@ -107,7 +110,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
     {
         tally.Listed(page.Items.Count);
         foreach (var error in page.Errors) run.Report.Fail(TableSelection.Subject(tally.Bucket), error);
-        if (page.Errors.Count > 0 && tally.IsComplete) tally.Fail(DynamoError.Precondition("It was not read completely."));
+        if (page.Errors.Count > 0 && tally.IsComplete)
+            tally.Fail(DynamoError.Precondition("It was not read completely."));
         run.Report.Refresh();
     }
 

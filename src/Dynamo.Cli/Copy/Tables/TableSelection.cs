@@ -32,7 +32,8 @@ internal sealed class TableSelection(ITableSource source, CopyOptions options, C
                 else isAbsent = true;
             });
             if (!isAbsent) found.Add(name);
-            else if (options.Tables.Count > 0) report.Fail(Subject(name), "The source has no such table. Check --table.");
+            else if (options.Tables.Count > 0)
+                report.Fail(Subject(name), "The source has no such table. Check --table.");
         }
 
         if (source is DynamoDbSource && options.Tables.Count == 0 && found.Count == 0)
