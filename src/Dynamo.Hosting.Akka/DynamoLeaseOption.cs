@@ -62,10 +62,10 @@ public sealed class DynamoLeaseOption : LeaseOptionBase
         }
     }
 
-    private static string? Quote(string? text) => text is null
+    internal static string? Quote(string? text) => text is null
         ? null
         : $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    private static string? Milliseconds(TimeSpan? time) =>
+    internal static string? Milliseconds(TimeSpan? time) =>
         time is null ? null : $"{(long)time.Value.TotalMilliseconds}ms";
 }

@@ -14,7 +14,7 @@ public class StyleTests
         "Dynamo.Client.Tests", "Dynamo.Node.Tests", "Dynamo.MultiNode.Tests", "Dynamo.Actors.Benchmarks", "Dynamo.Actors.Fuzz",
         "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore",
         "Dynamo.Packages.Tests", "Dynamo.Actors.Testing", "Dynamo.Docs.Tests",
-        "Dynamo.Remoting", "Dynamo.Client.Testing", "Dynamo.Coordination",
+        "Dynamo.Remoting", "Dynamo.Client.Testing", "Dynamo.Coordination", "Dynamo.Persistence", "ShardedAccounts",
         "Dynamo.Storage.AkkaPersistence", "Dynamo.Storage.Tests",
     ];
 

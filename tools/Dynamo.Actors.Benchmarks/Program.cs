@@ -2,6 +2,7 @@ using Dynamo.Actors.Benchmarks;
 using Dynamo.Actors.Benchmarks.Consistent;
 using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
+using Dynamo.Actors.Benchmarks.Journal;
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Actors.Benchmarks.Peers;
 using Dynamo.Actors.Benchmarks.Tables;
@@ -16,6 +17,8 @@ using Dynamo.Actors.Benchmarks.Watching;
 //   dynamodb      a session of item operations, queries and scans through the DynamoDB API
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
 //   watch         a session of loads on a watched bucket
+//   journal       a session of writes and recoveries of persistent actors, on Dynamo or on PostgreSQL
+//   journal-load  persistent counters that print every acknowledged increment
 //   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
 //   skeleton, ddata
 //                 the baselines: nodes, which print "ready" and run until their input ends, and with
@@ -41,6 +44,10 @@ try
             return await PeersBench.Run(arguments);
         case "watch":
             return await WatchBench.Run(arguments);
+        case "journal":
+            return await JournalBench.Run(arguments);
+        case "journal-load":
+            return await CounterLoad.Run(arguments);
         case "data-types":
             return await DataTypesBench.Run(arguments);
         case "skeleton":
@@ -62,6 +69,8 @@ catch (UsageException wrong)
           {TablesBench.Usage}
           {PeersBench.Usage}
           {WatchBench.Usage}
+          {JournalBench.Usage}
+          {CounterLoad.Usage}
           {DataTypesBench.Usage}
           {SkeletonNode.Usage}
           {ReplicatedNode.Usage}

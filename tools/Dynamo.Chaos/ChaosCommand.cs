@@ -6,6 +6,7 @@ using System.Runtime.InteropServices;
 using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
+using Dynamo.Chaos.Journal;
 using Dynamo.Chaos.Transactions;
 
 namespace Dynamo.Chaos;
@@ -37,6 +38,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --transactions --minutes 5       check that bank transfers keep the total and are strictly serializable
           ./build.sh chaos --dynamodb --minutes 5           the same through the AWS SDK, with conditional writes and indexes
           ./build.sh chaos --watch                          also check that a mirror fed by a watch equals the store
+          ./build.sh chaos --journal --minutes 2            check that persistent actors lose no acknowledged event
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
 
         Network namespaces and small disks require root; otherwise the nodes run on 127.0.0.1, and unsupported
@@ -73,6 +75,11 @@ internal sealed class ChaosCommand : RootCommand
         Description = "Also mirror a bucket through a watch, and compare it with the store. Works with --consistent.",
     };
 
+    private readonly Option<bool> _journal = new("--journal")
+    {
+        Description = "Run persistent counters on the Akka.Persistence journal, and also kill their processes.",
+    };
+
     private readonly Option<int> _increments = new("--increments")
     {
         Description = "The increments in each counter test of --consistent: 100 to 100000.",
@@ -104,6 +111,7 @@ internal sealed class ChaosCommand : RootCommand
         : base("Inject faults into node processes under load and check that no data is lost.")
     {
         foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _transactions, _dynamoDb, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
+        Add(_journal);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -128,6 +136,7 @@ internal sealed class ChaosCommand : RootCommand
             Log($"{options.Nodes}{(options.LinkedNodes > 0 ? $" and {options.LinkedNodes} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
             var report = parse.GetValue(_setTest)
                 ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
+                : parse.GetValue(_journal) ? await JournalRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : parse.GetValue(_consistent) ? await ConsistentRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : parse.GetValue(_transactions) || options.DynamoDb ? await BankRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : await ChaosRun.Run(options, bed, place.Path, Log, cancel.Token);
@@ -184,6 +193,8 @@ internal sealed class ChaosCommand : RootCommand
                 ? "--watch cannot be combined with --linked or --set-test."
             : !consistent && !transactions && names?.Any(static n => IsSame(ClockSkewFault.Name, n)) == true
                 ? $"The fault {ClockSkewFault.Name} needs --consistent, --transactions or --dynamodb."
+            : parse.GetValue(_journal) && (consistent || transactions || linked || parse.GetValue(_setTest) || parse.GetValue(_watch))
+                ? "--journal cannot be combined with another workload or with --linked."
             : names is [] ? "--faults requires at least one fault."
             : names?.FirstOrDefault(n => !Fault.All.Any(f => IsSame(f.Name, n))) is { } unknown ? $"Unknown fault {unknown}; --help lists them."
             : linked && parse.GetValue(_setTest) ? "--set-test cannot be combined with --linked."

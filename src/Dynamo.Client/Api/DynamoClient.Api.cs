@@ -94,7 +94,7 @@ public sealed partial class DynamoClient : IDynamoClient
     }
 
     private DynamoEntry<T> ToEntry<T>(ReadAnswer read) =>
-        new(read.Key.NameText, ValueOf(read) is { } value ? _format.Read<T>(read.Key, value) : default)
+        new(read.Key.NameText, ValueOf(read) is { } value ? RawBytes.Read<T>(_format, read.Key, value) : default)
         {
             Exists = !read.Siblings.IsEmpty,
             Version = ContextString.Write(read.Context),

@@ -123,7 +123,7 @@ public sealed partial class DynamoClient
     }
 
     // Serializes an object and adds its index terms.
-    private Value ToValue<T>(Key key, T item) => WithIndexTerms(key, _format.Write(item), item);
+    private Value ToValue<T>(Key key, T item) => WithIndexTerms(key, RawBytes.Write(_format, item), item);
 
     // Adds the index terms. Every value that a typed call stores passes through here, including merged values.
     private Value WithIndexTerms(Key key, Value value, object? item = null) =>

@@ -89,6 +89,13 @@ internal sealed record Scenario(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
             WatchScenario.Round),
         new(
+            "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
+            JournalScenario.Round)
+        {
+            SkipReason = PostgresCluster.SkipReason,
+            Schedule = Schedule.SingleRound,
+        },
+        new(
             "compare", false, "the --workloads on one --engine, alternating between this build and each --beside build",
             CompareScenario.Round)
         {
@@ -195,6 +202,7 @@ internal sealed record Scenario(
         .. DynamoDbScenario.Comparisons,
         .. WatchScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
+        .. JournalScenario.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>

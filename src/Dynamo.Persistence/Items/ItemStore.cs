@@ -1,0 +1,174 @@
+using Akka.Actor;
+using Akka.Event;
+using Dynamo.Client;
+using Dynamo.Core;
+
+namespace Dynamo.Persistence;
+
+/// <summary>A plugin's sorted bucket. Every operation retries transient failures until its deadline.</summary>
+internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
+{
+    private const int ParallelDeletes = 16;
+
+    private readonly Lock _gate = new();
+    private Task<IDynamoClient>? _client;
+
+    public PluginSettings Settings => settings;
+
+    public Deadline NewDeadline() => new(settings.Timeout);
+
+    public async Task<Item> Read(string key, Deadline deadline) => ToItem(await Retry(deadline, client =>
+        client.ReadEntryAsync<RawBytes>(settings.Bucket, key, new ReadOptions { Timeout = deadline.NextAttempt() }))
+        .ConfigureAwait(false));
+
+    /// <summary>Makes one attempt to replace a version. An empty version requires the key to be absent.</summary>
+    /// <returns>The new version, or null if the caller must read the key to learn what has happened.</returns>
+    public async Task<string?> TryReplace(string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline)
+    {
+        var client = await Connect(deadline).ConfigureAwait(false);
+        try
+        {
+            return (await Replace(client, key, bytes, version, deadline).ConfigureAwait(false)).Version;
+        }
+        catch (DynamoException fault) when (fault.IsTransient)
+        {
+            await deadline.BackOff(fault).ConfigureAwait(false);
+            return null;
+        }
+    }
+
+    /// <summary>Stores an immutable item, unless its key already has one.</summary>
+    public Task Create(string key, ReadOnlyMemory<byte> bytes, Deadline deadline) =>
+        Retry(deadline, client => Replace(client, key, bytes, version: "", deadline));
+
+    /// <summary>Deletes an item, unless it has been replaced. Either way, that version is gone afterwards.</summary>
+    public Task Delete(Item item, Deadline deadline) => Retry(deadline, client =>
+        client.TryDeleteAsync(settings.Bucket, item.Key, item.Version, Within(deadline)));
+
+    /// <summary>Deletes items in parallel, each with a deadline of its own.</summary>
+    public Task DeleteAll(IAsyncEnumerable<Item> items) => Parallel.ForEachAsync(
+        items, new ParallelOptions { MaxDegreeOfParallelism = ParallelDeletes },
+        (item, _) => new ValueTask(Delete(item, NewDeadline())));
+
+    /// <summary>Streams a range. The deadline starts again whenever the read has made progress.</summary>
+    public async IAsyncEnumerable<Item> ReadRange(RangeQuery query)
+    {
+        var client = await Connect(NewDeadline()).ConfigureAwait(false);
+        Deadline? stalled = null;
+        string? lastKey = null;
+        while (true)
+        {
+            var entries = client.ReadRangeAsync<RawBytes>(settings.Bucket, After(query, lastKey)).GetAsyncEnumerator();
+            await using var disposal = entries.ConfigureAwait(false);
+            while (true)
+            {
+                try
+                {
+                    if (!await entries.MoveNextAsync().ConfigureAwait(false)) yield break;
+                }
+                catch (DynamoException fault) when (fault.IsTransient)
+                {
+                    await (stalled ??= NewDeadline()).BackOff(fault).ConfigureAwait(false);
+                    break;
+                }
+
+                stalled = null;
+                lastKey = entries.Current.Key;
+                yield return ToItem(entries.Current);
+            }
+        }
+    }
+
+    /// <summary>Returns the bucket's keys that match a predicate. A listing that fails starts again.</summary>
+    public Task<List<string>> ListKeys(Func<string, bool> predicate) =>
+        Retry(NewDeadline(), client => client.ListKeysAsync(settings.Bucket).Where(predicate).ToListAsync().AsTask());
+
+    /// <summary>Waits for the removal of unused items, which continues in the background if it takes long.</summary>
+    /// <remarks>The operation that made them unused has taken effect, so it must not fail or time out here.</remarks>
+    public async Task CleanUp(Task removal, EntityKeys keys, Deadline deadline)
+    {
+        Task logged = LogFailure(removal, "Deleted data still occupies space, which a later deletion frees.", keys);
+        await logged.WaitAsync(deadline.Left / 2).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Awaits work on which no result depends, and logs its failure.</summary>
+    /// <returns>Whether it succeeded.</returns>
+    public async Task<bool> LogFailure(Task work, string failure, EntityKeys keys)
+    {
+        try
+        {
+            await work.ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception fault) when (fault is DynamoPersistenceException or DynamoException or ObjectDisposedException)
+        {
+            if (!system.WhenTerminated.IsCompleted)
+                system.Log.Warning("Persistence ID '{0}': {1} {2}", keys.Id, failure, fault.Message);
+            return false;
+        }
+    }
+
+    private static Item ToItem(DynamoEntry<RawBytes> entry) => new(entry.Key, entry.Value?.Bytes, entry.Version);
+
+    private static WriteOptions Within(Deadline deadline) => new() { Timeout = deadline.NextAttempt() };
+
+    private static RangeQuery After(RangeQuery query, string? key) => key is null ? query
+        : query.Descending ? query with { To = SortedKey.Split(key).SortKey, ExcludeTo = true }
+        : query with { From = SortedKey.Split(key).SortKey, ExcludeFrom = true };
+
+    private async Task<ConditionalResult> Replace(
+        IDynamoClient client, string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline)
+    {
+        try
+        {
+            return await client.TryReplaceAsync(settings.Bucket, key, new RawBytes(bytes), version, Within(deadline))
+                .ConfigureAwait(false);
+        }
+        catch (DynamoException fault) when (fault.Outcome is TooLarge)
+        {
+            throw new DynamoPersistenceException(
+                PersistenceFault.Misconfigured,
+                $"{fault.Message} Set {DynamoPersistence.ConfigPath}.max-value-bytes, which is "
+                + $"{settings.MaxValueBytes}, to at most the nodes' dynamo.requests.max-value-bytes.", fault);
+        }
+    }
+
+    private async Task<T> Retry<T>(Deadline deadline, Func<IDynamoClient, Task<T>> request)
+    {
+        var client = await Connect(deadline).ConfigureAwait(false);
+        while (true)
+        {
+            try
+            {
+                return await request(client).ConfigureAwait(false);
+            }
+            catch (DynamoException fault) when (fault.IsTransient)
+            {
+                await deadline.BackOff(fault).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // A failed setup is repeated, so that the plugin works as soon as an administrator has created the type.
+    private async ValueTask<IDynamoClient> Connect(Deadline deadline)
+    {
+        Task<IDynamoClient> client;
+        lock (_gate)
+        {
+            if (_client is null or { IsFaulted: true } or { IsCanceled: true })
+                _client = Task.Run(() => BucketSetup.Prepare(PluginContext.Of(system), settings));
+            client = _client;
+        }
+
+        try
+        {
+            return await (client.IsCompleted ? client : client.WaitAsync(deadline.Remaining())).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is TimeoutException or DynamoException { IsTransient: true })
+        {
+            throw deadline.Expired(
+                $"The bucket type {settings.BucketType} could not be checked or created; creating it needs every "
+                + $"member to be up. {(fault as DynamoException)?.Message}");
+        }
+    }
+}

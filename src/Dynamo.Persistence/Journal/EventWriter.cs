@@ -1,0 +1,138 @@
+namespace Dynamo.Persistence;
+
+/// <summary>Appends and deletes events by compare-and-set on each journal's head.</summary>
+/// <remarks>See docs/design/persistence-journal.md. Operations on one entity run in the order of their calls.</remarks>
+internal sealed class EventWriter(ItemStore items, EventReader reader)
+{
+    // Each write stores the whole tail again, while each chunk costs one more write and one more row to recover.
+    private const int ChunkBytes = 4 << 10;
+
+    // A write waits for the flush of a tail of this size instead of storing it again.
+    private const int MaxTailBytes = 16 << 10;
+
+    private readonly EntityQueue _queue = new();
+
+    // An outdated or evicted entry costs only a read, because every write is conditional on the head's version.
+    private readonly RecentCache<KnownHead> _heads = new(static known => known.Head.Tail.Length);
+
+    /// <summary>Returns the largest size of a batch's records.</summary>
+    public int MaxBatchBytes(EntityKeys keys) => items.Settings.MaxValueBytes - Head.OverheadOf(keys);
+
+    /// <summary>Reads the current head, after the entity's earlier operations have ended.</summary>
+    public Task<Head> ReadHead(EntityKeys keys, Deadline deadline) =>
+        _queue.Run(keys.Id, async () => (await Load(keys, deadline).ConfigureAwait(false)).Head);
+
+    /// <summary>Returns a head that includes a sequence number which <see cref="ReadHead"/> has returned.</summary>
+    public Task<Head> HeadIncluding(EntityKeys keys, long sequenceNr) =>
+        _heads.Find(keys.Id) is { } known && known.Head.Highest >= sequenceNr
+            ? Task.FromResult(known.Head)
+            : ReadHead(keys, items.NewDeadline());
+
+    /// <summary>Stores the batches of one entity in order, and stops at the first failure.</summary>
+    /// <exception cref="DynamoPersistenceException">The journal has another writer, or is unavailable.</exception>
+    public Task Append(IReadOnlyList<EventBatch> batches, Deadline deadline) =>
+        _queue.Run(batches[0].Keys.Id, async () =>
+        {
+            foreach (var batch in batches) await Append(batch, deadline).ConfigureAwait(false);
+        });
+
+    /// <summary>Deletes the events up to a sequence number, and removes their chunks.</summary>
+    public async Task Delete(EntityKeys keys, long to, Deadline deadline)
+    {
+        var deletedTo = await _queue.Run(keys.Id, () => MarkDeleted(keys, to, deadline)).ConfigureAwait(false);
+        if (deletedTo == 0) return;
+        await items.CleanUp(items.DeleteAll(items.ReadRange(keys.Chunks(0, deletedTo))), keys, deadline)
+            .ConfigureAwait(false);
+    }
+
+    private async Task Append(EventBatch batch, Deadline deadline)
+    {
+        var keys = batch.Keys;
+        var writeId = Random.Shared.NextInt64(1, long.MaxValue);
+        var known = _heads.Find(keys.Id);
+        if (known is null || known.Head.Highest != batch.First - 1)
+            known = await Load(keys, deadline).ConfigureAwait(false);
+
+        // Every sequence number is claimed through the head, even by a rejected event. A writer whose first number
+        // follows the highest one has therefore recovered or written everything before it.
+        while (known.Head.Highest == batch.First - 1)
+        {
+            known = await MakeRoom(known, batch, deadline).ConfigureAwait(false);
+            var next = known.Head.Append(batch, writeId);
+            if (await TryStore(keys, next, deadline).ConfigureAwait(false) is { } stored)
+            {
+                var flush = known.Flush ?? (stored.Tail.Length >= ChunkBytes ? FlushInBackground(keys, stored) : null);
+                _heads.Store(keys.Id, new KnownHead(stored, flush));
+                return;
+            }
+
+            // An attempt that is still in flight names a version that is no newer than the next attempt's, so at most
+            // one of them applies.
+            known = await Load(keys, deadline).ConfigureAwait(false);
+            if (known.Head.WriteId == writeId || await Contains(known.Head, batch).ConfigureAwait(false)) return;
+        }
+
+        throw new DynamoPersistenceException(
+            PersistenceFault.ConcurrentWriter,
+            $"The event {batch.First} of '{keys.Id}' cannot be stored, because the journal ends at "
+            + $"{known.Head.Highest} instead of {batch.First - 1}. Another incarnation of the entity has written to "
+            + "it. Start the actor again, so that it recovers those events.");
+    }
+
+    // Recognizes a write on which another incarnation has already built.
+    private async Task<bool> Contains(Head head, EventBatch batch) => batch.Writer.Length > 0
+        && await reader.Read(batch.Keys, head, batch.First - 1, batch.Last, skipsDeleted: true)
+            .AnyAsync(events => events.Exists(stored => stored.Writer == batch.Writer)).ConfigureAwait(false);
+
+    private async Task<long> MarkDeleted(EntityKeys keys, long to, Deadline deadline)
+    {
+        while (true)
+        {
+            var head = (await Load(keys, deadline).ConfigureAwait(false)).Head;
+            to = Math.Min(to, head.Highest);
+            if (to <= head.DeletedTo) return head.DeletedTo;
+            if (await TryStore(keys, head.DeleteTo(to), deadline).ConfigureAwait(false) is not { } stored) continue;
+            _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
+            return to;
+        }
+    }
+
+    private async Task<KnownHead> Load(EntityKeys keys, Deadline deadline)
+    {
+        // Otherwise a deletion could miss the chunk that is being written.
+        if (_heads.Find(keys.Id)?.Flush is { } flush) await flush.ConfigureAwait(false);
+        var known = new KnownHead(await reader.ReadHead(keys, deadline).ConfigureAwait(false), Flush: null);
+        _heads.Store(keys.Id, known);
+        return known;
+    }
+
+    private async Task<Head?> TryStore(EntityKeys keys, Head head, Deadline deadline) =>
+        await items.TryReplace(keys.Head, head.ToBytes(keys), head.Version, deadline).ConfigureAwait(false)
+            is { } version ? head with { Version = version } : null;
+
+    // Events leave the tail only after their chunk has been acknowledged.
+    private async ValueTask<KnownHead> MakeRoom(KnownHead known, EventBatch batch, Deadline deadline)
+    {
+        if (known.Flush is { } flush && (flush.IsCompleted || IsFull(known.Head)))
+            known = new KnownHead(known.Head.FlushTo(await flush.ConfigureAwait(false)), Flush: null);
+        if (!IsFull(known.Head)) return known;
+        await Flush(batch.Keys, known.Head, deadline).ConfigureAwait(false);
+        return new KnownHead(known.Head.FlushTo(known.Head.Highest), Flush: null);
+
+        bool IsFull(Head head) => head.Tail.Length >= MaxTailBytes
+            || (!head.Tail.IsEmpty && head.Tail.Length + batch.Records.Length > MaxBatchBytes(batch.Keys));
+    }
+
+    // This needs no condition on the head: the events are committed, so even a superseded writer stores the truth.
+    private Task Flush(EntityKeys keys, Head head, Deadline deadline) =>
+        items.Create(keys.Chunk(head.Highest), new Chunk(head.FlushedTo, head.Highest, head.Tail).ToBytes(), deadline);
+
+    private async Task<long> FlushInBackground(EntityKeys keys, Head head) => await items.LogFailure(
+        Flush(keys, head, items.NewDeadline()), "Events could not be moved to a chunk; a later write retries.", keys)
+        .ConfigureAwait(false) ? head.Highest : 0;
+
+    /// <summary>The latest head that this writer has read or stored.</summary>
+    /// <param name="Head">The head.</param>
+    /// <param name="Flush">The write of a chunk, which returns its last sequence number, or 0 if it failed.</param>
+    private sealed record KnownHead(Head Head, Task<long>? Flush);
+}

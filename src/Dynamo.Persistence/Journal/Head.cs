@@ -1,0 +1,100 @@
+namespace Dynamo.Persistence;
+
+/// <summary>The one mutable item of a journal. Every write and deletion takes effect by replacing it.</summary>
+/// <remarks>It is never deleted, so a writer can never mistake an emptied journal for a new one.</remarks>
+internal sealed record Head
+{
+    private const int FixedBytes = 1 + (4 * sizeof(long)) + sizeof(int);
+
+    /// <summary>The highest sequence number whose event is deleted.</summary>
+    public long DeletedTo { get; init; }
+
+    /// <summary>The highest sequence number whose event is deleted or in a chunk.</summary>
+    public long FlushedTo { get; init; }
+
+    /// <summary>The highest sequence number that has been used, also by a rejected event.</summary>
+    public long Highest { get; init; }
+
+    /// <summary>The random ID of the latest write, by which its writer recognizes it.</summary>
+    public long WriteId { get; init; }
+
+    /// <summary>See <see cref="EntityKeys.HashedId"/>.</summary>
+    public string HashedId { get; init; } = "";
+
+    /// <summary>The events above <see cref="FlushedTo"/>.</summary>
+    public ReadOnlyMemory<byte> Tail { get; init; }
+
+    /// <summary>The version of the stored head from which this one is derived.</summary>
+    public string Version { get; init; } = "";
+
+    /// <summary>Returns the size of a head without its events.</summary>
+    public static int OverheadOf(EntityKeys keys) => FixedBytes + (keys.HashedId.Length * sizeof(char));
+
+    public static Head Of(Item item) => item.Bytes is null ? new Head() : ItemFormat.Read(item, reader => new Head
+    {
+        DeletedTo = reader.ReadInt64(),
+        FlushedTo = reader.ReadInt64(),
+        Highest = reader.ReadInt64(),
+        WriteId = reader.ReadInt64(),
+        HashedId = ItemFormat.ReadUtf16(reader),
+        Tail = EventRecords.Checked(ItemFormat.Body(item, reader)),
+        Version = item.Version,
+    });
+
+    public ReadOnlyMemory<byte> ToBytes(EntityKeys keys) => ItemFormat.Write(
+        writer =>
+        {
+            writer.Write(DeletedTo);
+            writer.Write(FlushedTo);
+            writer.Write(Highest);
+            writer.Write(WriteId);
+            writer.Write(keys.HashedId.Length);
+            writer.Write(ItemFormat.Utf16(keys.HashedId));
+        },
+        Tail);
+
+    public Head Append(EventBatch batch, long writeId) =>
+        this with { Highest = batch.Last, WriteId = writeId, Tail = (byte[])[.. Tail.Span, .. batch.Records.Span] };
+
+    public Head DeleteTo(long sequenceNr) => FlushTo(sequenceNr) with { DeletedTo = sequenceNr };
+
+    /// <summary>Drops the events up to a sequence number from the tail.</summary>
+    public Head FlushTo(long sequenceNr) => sequenceNr <= FlushedTo
+        ? this
+        : this with { FlushedTo = sequenceNr, Tail = EventRecords.After(Tail, sequenceNr) };
+
+    /// <summary>Accounts for a chunk that has been stored since this head was.</summary>
+    public Head Including(Chunk chunk)
+    {
+        // A chunk holds only committed events, so one beyond the head proves that the head is outdated, as it can be
+        // after a restore. Without this rule, its sequence numbers would be used again.
+        if (chunk.Last > Highest) return FlushTo(chunk.Last) with { Highest = chunk.Last };
+        return chunk.After <= FlushedTo ? FlushTo(chunk.Last) : this;
+    }
+}
+
+/// <summary>An immutable copy of a head's tail. Chunks of different writers may overlap, but never disagree.</summary>
+/// <param name="After">The sequence number before the chunk's range.</param>
+/// <param name="Last">The last sequence number of its range.</param>
+/// <param name="Records">All events of that range. Rejected events are gaps.</param>
+internal sealed record Chunk(long After, long Last, ReadOnlyMemory<byte> Records)
+{
+    public static Chunk Of(Item item) => ItemFormat.Read(item, reader =>
+        new Chunk(reader.ReadInt64(), reader.ReadInt64(), EventRecords.Checked(ItemFormat.Body(item, reader))));
+
+    public ReadOnlyMemory<byte> ToBytes() => ItemFormat.Write(
+        writer =>
+        {
+            writer.Write(After);
+            writer.Write(Last);
+        },
+        Records);
+}
+
+/// <summary>Consecutive sequence numbers of one writer, which are stored all or not at all.</summary>
+/// <param name="Keys">The entity.</param>
+/// <param name="Writer">The ID of the actor instance.</param>
+/// <param name="First">The first sequence number.</param>
+/// <param name="Last">The last sequence number.</param>
+/// <param name="Records">The events that were not rejected.</param>
+internal sealed record EventBatch(EntityKeys Keys, string Writer, long First, long Last, ReadOnlyMemory<byte> Records);
