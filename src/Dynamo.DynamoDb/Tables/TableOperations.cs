@@ -8,7 +8,7 @@ internal static class TableOperations
 
     public static async Task CreateTable(ApiCall call)
     {
-        var table = CreateTableRequest.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow() };
+        var table = TableCreation.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow() };
         await CreateType(call).ConfigureAwait(false);
         await call.Catalog.Create(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
@@ -34,7 +34,7 @@ internal static class TableOperations
 
     public static async Task UpdateTable(ApiCall call)
     {
-        var request = new UpdateTableRequest(call.Request);
+        var request = new TableUpdate(call.Request);
         IndexDefinition? deleted = null;
         var table = await call.Catalog.Update(request.TableName, current =>
         {

@@ -104,11 +104,11 @@ public sealed partial class TableValidationTests
     {
         var request = Parse(Valid);
         foreach (var (name, value) in Parse(members)) request[name] = value?.DeepClone();
-        return CreateTableRequest.Read(ReaderOf(request));
+        return TableCreation.Read(ReaderOf(request));
     }
 
     private static TableDefinition Update(TableDefinition table, string members) =>
-        new UpdateTableRequest(ReaderOf(Parse($"'TableName':'orders',{members}"))).ApplyTo(table);
+        new TableUpdate(ReaderOf(Parse($"'TableName':'orders',{members}"))).ApplyTo(table);
 
     private static RequestReader ReaderOf(JsonObject request) => new(JsonElement.Parse(request.ToJsonString()));
 

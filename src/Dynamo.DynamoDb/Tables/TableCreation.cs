@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.DynamoDb;
 
 /// <summary>The validation of a CreateTable request.</summary>
-internal static class CreateTableRequest
+internal static class TableCreation
 {
     /// <summary>Returns the definition that a request describes, with a new id.</summary>
     public static TableDefinition Read(RequestReader request)

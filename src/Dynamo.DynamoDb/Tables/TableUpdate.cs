@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.DynamoDb;
 
 /// <summary>An UpdateTable request, as a function from one definition to the next.</summary>
-internal sealed class UpdateTableRequest
+internal sealed class TableUpdate
 {
     private readonly ImmutableArray<KeyAttribute> _definitions;
     private readonly SettingsRequest _settings;
@@ -13,7 +13,7 @@ internal sealed class UpdateTableRequest
     private readonly List<string> _deleted = [];
 
     /// <summary>Reads a request, and makes the checks that need no definition.</summary>
-    public UpdateTableRequest(RequestReader request)
+    public TableUpdate(RequestReader request)
     {
         TableName = TableOperations.ReadName(request);
         _definitions = KeySchema.ReadDefinitions(request.Structures("AttributeDefinitions") ?? []);
