@@ -1,6 +1,8 @@
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Core;
+using DeleteRequest = Amazon.DynamoDBv2.Model.DeleteRequest;
+using PutRequest = Amazon.DynamoDBv2.Model.PutRequest;
 
 namespace Dynamo.DynamoDb.Tests;
 
