@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Text.RegularExpressions;
 using Dynamo.Prerequisites;
 using Xunit.Abstractions;
 using Xunit.Sdk;
@@ -37,6 +38,18 @@ public sealed class MultiHostFixture : IAsyncLifetime
         // node2 serves HTTP on loopback only, so on any other host its advertised URL reaches that host's own node.
         await Task.WhenAll(Start(1, ExposedSettings), Start(2), Start(3, ExposedSettings));
         foreach (var node in (int[])[1, 3]) await Until(Http, new Uri(Url(node), "/health/ready"), static (status, _) => status == HttpStatusCode.OK);
+    }
+
+    /// <summary>Starts the misconfigured nodes, once node1 and node3 are in contact with all members.</summary>
+    /// <remarks>A duplicate takes over the name of a member that a peer has lost, as under a flood of connections.</remarks>
+    internal async Task StartMisconfigured()
+    {
+        foreach (var node in (int[])[1, 3])
+        {
+            await Until(Http, new Uri(Url(node), "/metrics"), static (_, body) =>
+                Regex.Count(body, @"dynamo_node_reachable\{peer=""\w+""\} 1") == 2);
+        }
+
         await Task.WhenAll(
             Cluster.Start("namesake", Cluster.ClientHost, 2, "dynamo.http.host=\"*\"", "dynamo.remote.bind-host=0.0.0.0"),
             Cluster.Start(
@@ -87,7 +100,7 @@ public sealed class MultiHostFixture : IAsyncLifetime
     }
 }
 
-/// <summary>Runs tests in name order, so that conditions that take time to appear are checked last.</summary>
+/// <summary>Runs tests in name order, so that the one that leaves a node isolated is the last.</summary>
 public sealed class ByName : ITestCaseOrderer
 {
     /// <inheritdoc/>

@@ -101,6 +101,7 @@ public sealed class OperatorTests(MultiHostFixture nodes, ITestOutputHelper outp
     [HostsFact]
     public async Task Writes_fail_on_a_rejected_node_and_succeed_on_an_isolated_one()
     {
+        await nodes.StartMisconfigured();
         await nodes.AssertRejected(MultiHostFixture.WrongKeyPort, "its dynamo.cluster.key is different");
         await nodes.AssertRejected(MultiHostFixture.DuplicateNamePort, "another process has its name");
         // A duplicate sends a hello only every 30 s, and is not listed for one that arrives while the holder is late.
