@@ -41,15 +41,27 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
     {
         void Change(HttpRequestMessage request)
         {
-            var original = request.Content!;
-            if (change == "body") request.Content = new ByteArrayContent("[]"u8.ToArray());
-            if (change == "body") request.Content.Headers.ContentType = original.Headers.ContentType;
-            if (change == "target") request.Headers.Remove("X-Amz-Target");
-            if (change == "target") request.Headers.Add("X-Amz-Target", "DynamoDB_20120810.ListTables");
-            if (change == "host") request.Headers.Host = "other.example";
-            if (change == "query") request.RequestUri = new Uri(request.RequestUri + "?a=b");
             if (change is "unsigned" or "token") request.Headers.Remove("Authorization");
-            if (change == "token") request.Headers.Add("Authorization", "Bearer the-token");
+            switch (change)
+            {
+                case "body":
+                    var type = request.Content!.Headers.ContentType;
+                    request.Content = new ByteArrayContent("[]"u8.ToArray()) { Headers = { ContentType = type } };
+                    break;
+                case "target":
+                    request.Headers.Remove("X-Amz-Target");
+                    request.Headers.Add("X-Amz-Target", "DynamoDB_20120810.ListTables");
+                    break;
+                case "host":
+                    request.Headers.Host = "other.example";
+                    break;
+                case "query":
+                    request.RequestUri = new Uri(request.RequestUri + "?a=b");
+                    break;
+                case "token":
+                    request.Headers.Add("Authorization", "Bearer the-token");
+                    break;
+            }
         }
 
         Assert.Equal(expected, await Call(node.Url, change: Change));
@@ -126,7 +138,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
     [Fact]
     public async Task The_port_uses_the_certificate_of_the_HTTP_API()
     {
-        DevelopmentCertificates.Create(new CertificateOptions { Folder = node.Folder }, DateTimeOffset.UtcNow);
+        DevelopmentCertificates.Create(
+            new CertificateOptions { Folder = node.Folder, Hosts = [] }, DateTimeOffset.UtcNow);
         await using var server = await node.Serve(
             new HttpOptions { Certificate = Path.Combine(node.Folder, "node.pfx") },
             new AccessKey("reader", Right.Read) { Secret = "read-secret" });
