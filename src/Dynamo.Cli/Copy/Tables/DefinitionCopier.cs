@@ -102,7 +102,6 @@ internal sealed class DefinitionCopier(TableRun run)
             var copy = new TableDefinition(table.Name, id, table.PartitionKey, table.SortKey)
             {
                 CreatedAt = table.CreatedAt,
-                Region = table.Region,
             };
             copy = CopiedSettings.Apply(table, copy);
             foreach (var index in copy.Indexes) copy = copy.WithChanged(index with { IsBackfilling = false });

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Amazon.DynamoDBv2;
 using Amazon.Runtime;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Sdk = Amazon.DynamoDBv2.Model;
 
@@ -49,7 +50,7 @@ internal sealed class DynamoDbSource(DynamoDbEndpoint endpoint, IAmazonDynamoDB 
         while (request.NextToken is not null);
 
         _unsupported[table.TableName] = [.. SdkTables.Unsupported(table)];
-        return SdkTables.DefinitionOf(table, timeToLive.TimeToLiveDescription, tags, endpoint.Region);
+        return SdkTables.DefinitionOf(table, timeToLive.TimeToLiveDescription, tags);
     }
 
     public IReadOnlyList<string> Unsupported(string name) => _unsupported[name];

@@ -11,7 +11,7 @@ internal static class SdkTables
 {
     /// <summary>Returns the definition, without warm throughput, which DynamoDB raises with the load.</summary>
     public static TableDefinition DefinitionOf(
-        Sdk.TableDescription table, Sdk.TimeToLiveDescription? timeToLive, IEnumerable<Sdk.Tag> tags, string region)
+        Sdk.TableDescription table, Sdk.TimeToLiveDescription? timeToLive, IEnumerable<Sdk.Tag> tags)
     {
         var isOnDemand = table.BillingModeSummary?.BillingMode == BillingMode.PAY_PER_REQUEST;
         var indexes = new List<IndexDefinition>();
@@ -35,7 +35,6 @@ internal static class SdkTables
             LastIndexId = indexes.Count + (expires ? 1 : 0),
             IsDeletionProtected = table.DeletionProtectionEnabled == true,
             CreatedAt = table.CreationDateTime?.ToUniversalTime() ?? DateTime.UtcNow,
-            Region = region,
             Tags = tags.ToImmutableSortedDictionary(
                 static tag => tag.Key, static tag => tag.Value ?? "", StringComparer.Ordinal),
             Settings = new TableSettings

@@ -1,3 +1,4 @@
+using Dynamo.Core;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Copy.Tables;
