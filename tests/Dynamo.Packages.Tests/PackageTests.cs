@@ -190,6 +190,7 @@ public sealed class PackageTests(PackageFixture outside)
     [InlineData("Dynamo.Remoting", "Akka.Cluster.Tools Akka.Remote Dynamo.Core Dynamo.Platform")]
     [InlineData("Dynamo.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("Dynamo.AspNetCore", "Dynamo.Hosting")]
+    [InlineData("Dynamo.Persistence", "Akka.Persistence Akka.Persistence.Query Dynamo.Client")]
     [InlineData("Dynamo.Client.Testing", "Dynamo.Embedded Dynamo.Hosting")]
     public void Packages_have_only_the_expected_dependencies(string package, string needs)
     {
