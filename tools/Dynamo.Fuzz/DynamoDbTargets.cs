@@ -38,12 +38,11 @@ public sealed class DynamoDbItemTarget : FuzzTarget
     public override string Try(ReadOnlyMemory<byte> input)
     {
         if (input.IsEmpty) return "refused";
-        var isStored = input.Span[0] % 2 == 1;
-        if (isStored && !Item.IsWellFormed(input[1..])) return "refused";
+        if (input.Span[0] % 2 == 1) return TryStored(Item.FromBytes(input[1..]));
         Item item;
         try
         {
-            item = isStored ? Item.FromBytes(input[1..]) : Parse(input[1..].ToArray());
+            item = Parse(input[1..].ToArray());
         }
         catch (ApiException error)
         {
@@ -51,21 +50,39 @@ public sealed class DynamoDbItemTarget : FuzzTarget
         }
 
         CheckRoundTrip(item);
-        return isStored ? "read stored" : "read JSON";
+        return "read JSON";
     }
 
-    internal static Item Parse(byte[] json)
+    // Reading JSON yields the canonical form, so this also shows that the item is in that form.
+    internal static void CheckRoundTrip(Item item)
+    {
+        if (!Parse(Write(item)).Equals(item)) throw new FuzzException($"A round trip through JSON changed {item}.");
+    }
+
+    private static string TryStored(Item item)
+    {
+        try
+        {
+            Write(item);
+            return item.Size >= 0 ? "read stored" : throw new FuzzException("The size is negative.");
+        }
+        catch (InvalidDataException error)
+        {
+            return Refused(error.Message);
+        }
+    }
+
+    private static Item Parse(byte[] json)
     {
         using var document = RequestJson.Parse(json);
         return Item.Read(document.RootElement);
     }
 
-    internal static void CheckRoundTrip(Item item)
+    private static byte[] Write(Item item)
     {
-        if (!Item.IsWellFormed(item.Bytes)) throw new FuzzException($"{item} is not in canonical form.");
         var output = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(output)) item.Write(writer);
-        if (!Parse(output.WrittenSpan.ToArray()).Equals(item)) throw new FuzzException($"JSON changed {item}.");
+        return output.WrittenSpan.ToArray();
     }
 
     private static string Map(Prng random, int depth) =>

@@ -60,12 +60,8 @@ internal sealed class Item : IEquatable<Item>
     public static Item Read(JsonElement json) => new(ValueReader.ReadMap(json, level: 0));
 
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
-    /// <remarks>If they are corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
+    /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
     public static Item FromBytes(ReadOnlyMemory<byte> bytes) => new(new AttributeValue(AttributeType.M, bytes));
-
-    /// <summary>Returns whether the bytes are the stored form of an item.</summary>
-    public static bool IsWellFormed(ReadOnlyMemory<byte> bytes) =>
-        ValueEncoding.IsWellFormed(FromBytes(bytes).Map, 1 + AttributeValue.MaxLevels);
 
     /// <summary>Creates an item. If a name is repeated, its last value is kept.</summary>
     public static Item Of(IEnumerable<KeyValuePair<string, AttributeValue>> attributes) => new(

@@ -13,23 +13,22 @@ internal static class KeyBytes
 
     private static ReadOnlySpan<byte> Terminator => [0x00, 0x01];
 
-    public static void AppendDelimited(IBufferWriter<byte> output, AttributeValue value)
-    {
-        var rest = value.Bytes.Span;
-        for (int zero; (zero = rest.IndexOf((byte)0)) >= 0; rest = rest[(zero + 1)..])
-        {
-            output.Write(rest[..zero]);
-            output.Write(EscapedZero);
-        }
-
-        output.Write(rest);
-        output.Write(Terminator);
-    }
-
     public static byte[] Delimited(IEnumerable<AttributeValue> values)
     {
         var output = new ArrayBufferWriter<byte>();
-        foreach (var value in values) AppendDelimited(output, value);
+        foreach (var value in values)
+        {
+            var rest = value.Bytes.Span;
+            for (int zero; (zero = rest.IndexOf((byte)0)) >= 0; rest = rest[(zero + 1)..])
+            {
+                output.Write(rest[..zero]);
+                output.Write(EscapedZero);
+            }
+
+            output.Write(rest);
+            output.Write(Terminator);
+        }
+
         return output.WrittenSpan.ToArray();
     }
 

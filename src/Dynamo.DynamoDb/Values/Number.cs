@@ -69,21 +69,6 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
         return Pack(isNegative, exponent, significant);
     }
 
-    /// <summary>Returns whether the bytes are the normalized stored form of a number.</summary>
-    public static bool IsWellFormed(ReadOnlySpan<byte> stored)
-    {
-        if (stored is [ZeroSign]) return true;
-        if (stored is not ([PositiveSign, _, _, ..] or [NegativeSign, _, _, .., Inverted])) return false;
-        var mask = stored[0] == NegativeSign ? Inverted : 0;
-        var pairs = mask == 0 ? stored[2..] : stored[2..^1];
-        foreach (var pair in pairs)
-        {
-            if ((pair ^ mask) is < 1 or > 100) return false;
-        }
-
-        return pairs.Length <= MaxDigits / 2 && (pairs[0] ^ mask) > 10 && (pairs[^1] ^ mask) > 1;
-    }
-
     /// <summary>Adds exactly. A result that would need rounding is an error, as in DynamoDB.</summary>
     public Number Add(Number other) => Sum(other, 1);
 
@@ -180,6 +165,20 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
     private static ApiException NotANumber(ReadOnlySpan<byte> text) => ApiException.Validation(
         "The parameter cannot be converted to a numeric value"
         + (text.IsEmpty ? "" : ": " + Encoding.UTF8.GetString(text)));
+
+    private static bool IsWellFormed(ReadOnlySpan<byte> stored)
+    {
+        if (stored is [ZeroSign]) return true;
+        if (stored is not ([PositiveSign, _, _, ..] or [NegativeSign, _, _, .., Inverted])) return false;
+        var mask = stored[0] == NegativeSign ? Inverted : 0;
+        var pairs = mask == 0 ? stored[2..] : stored[2..^1];
+        foreach (var pair in pairs)
+        {
+            if ((pair ^ mask) is < 1 or > 100) return false;
+        }
+
+        return pairs.Length <= MaxDigits / 2 && (pairs[0] ^ mask) > 10 && (pairs[^1] ^ mask) > 1;
+    }
 
     // Returns the number of significant digits, which is 0 for zero.
     private int Unpack(Span<byte> digits, out int exponent)

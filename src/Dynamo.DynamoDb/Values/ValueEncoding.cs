@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Text.Unicode;
 
 namespace Dynamo.DynamoDb;
 
@@ -34,40 +33,7 @@ internal static class ValueEncoding
         return encoded;
     }
 
-    /// <summary>Returns whether the value is canonically encoded, and has at most the given number of levels.</summary>
-    public static bool IsWellFormed(AttributeValue value, int levels)
-    {
-        try
-        {
-            return IsCanonical(value, levels);
-        }
-        catch (InvalidDataException)
-        {
-            return false;
-        }
-    }
-
     public static InvalidDataException Corrupt() => new("A stored attribute value is corrupt.");
-
-    private static bool IsCanonical(AttributeValue value, int levels) => levels > 0 && value.Type switch
-    {
-        AttributeType.S => Utf8.IsValid(value.Bytes.Span),
-        AttributeType.N => Number.IsWellFormed(value.Bytes.Span),
-        AttributeType.B => true,
-        AttributeType.BOOL => value.Bytes.Span is [0 or 1],
-        AttributeType.NULL => value.Bytes.IsEmpty,
-        AttributeType.L => value.Elements.All(element => IsCanonical(element, levels - 1)),
-        AttributeType.M => IsAscending(value.Entries.Select(static entry => entry.Name))
-            && value.Entries.All(entry => IsName(entry.Name.Span) && IsCanonical(entry.Value, levels - 1)),
-        _ => !value.Bytes.IsEmpty
-            && IsAscending(value.Elements.Select(static element => element.Bytes))
-            && value.Elements.All(element => element.Type == value.Type.ElementType() && IsCanonical(element, 1)),
-    };
-
-    private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && Utf8.IsValid(name);
-
-    private static bool IsAscending(IEnumerable<ReadOnlyMemory<byte>> sequence) =>
-        sequence.Zip(sequence.Skip(1)).All(static pair => pair.First.Span.SequenceCompareTo(pair.Second.Span) < 0);
 
     private static int PrefixedLength(ReadOnlyMemory<byte> bytes) =>
         (int.Log2(bytes.Length) / 7) + 1 + bytes.Length;
@@ -105,8 +71,7 @@ internal static class ValueEncoding
         {
             length |= (span[at] & 0x7F) << (7 * at);
             if (span[at] >= 0x80) continue;
-            var isPadded = at > 0 && span[at] == 0;
-            if (isPadded || length > span.Length - at - 1) break;
+            if (length > span.Length - at - 1) break;
             var bytes = input.Slice(at + 1, length);
             input = input[(at + 1 + length)..];
             return bytes;

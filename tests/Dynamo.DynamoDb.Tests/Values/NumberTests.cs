@@ -89,7 +89,6 @@ public sealed class NumberTests
         {
             var order = lower.Number.Bytes.Span.SequenceCompareTo(upper.Number.Bytes.Span);
             Assert.Equal(lower.Exact.CompareTo(upper.Exact), Math.Sign(order));
-            Assert.True(Number.IsWellFormed(lower.Number.Bytes.Span));
             Assert.Equal(lower.Number.Bytes.ToArray(), Number.Parse(lower.Number.ToString()).Bytes.ToArray());
             if (order == 0) ties++;
         }
