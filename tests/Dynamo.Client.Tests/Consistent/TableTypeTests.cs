@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Dynamo.Core;
+using Dynamo.Embedded;
 
 namespace Dynamo.Client.Tests.Consistent;
 
