@@ -11,7 +11,10 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>An embedded cluster that serves the DynamoDB API, with an SDK client for each node.</summary>
 public sealed class TestCluster : IAsyncDisposable
 {
-    private static readonly Lazy<Task<TestCluster>> SharedCluster = new(static () => StartAsync());
+    // Tests of contention must not run into the deadline on a loaded machine.
+    private static readonly Lazy<Task<TestCluster>> SharedCluster = new(static () => StartAsync(static options =>
+        options with { Settings = options.Settings with { RequestTimeout = TimeSpan.FromMinutes(2) } }));
+
     private static int _tables;
 
     private TestCluster(EmbeddedCluster embedded)

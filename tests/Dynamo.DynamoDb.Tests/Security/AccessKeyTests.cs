@@ -139,7 +139,7 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
     public async Task The_port_uses_the_certificate_of_the_HTTP_API()
     {
         DevelopmentCertificates.Create(
-            new CertificateOptions { Folder = node.Folder, Hosts = [] }, DateTimeOffset.UtcNow);
+            new CertificateOptions { Folder = node.Folder, Hosts = ["127.0.0.1"] }, DateTimeOffset.UtcNow);
         await using var server = await node.Serve(
             new HttpOptions { Certificate = Path.Combine(node.Folder, "node.pfx") },
             new AccessKey("reader", Right.Read) { Secret = "read-secret" });
