@@ -89,7 +89,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement);
             await operation.Run(new ApiCall(service, request, response.Json)).ConfigureAwait(false);
-            bytes = response.Complete();
+            bytes = operation.HasOutput ? response.Complete() : default;
         }
 #pragma warning disable CA1031 // Every failure must reach the client as an error of the protocol.
         catch (Exception ex)

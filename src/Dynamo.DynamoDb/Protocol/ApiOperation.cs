@@ -15,8 +15,8 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         new("ListTables", Right.Read, TableOperations.ListTables),
         new("UpdateTable", Right.Administer, TableOperations.UpdateTable),
         new("DeleteTable", Right.Administer, TableOperations.DeleteTable),
-        new("TagResource", Right.Administer, TagOperations.TagResource),
-        new("UntagResource", Right.Administer, TagOperations.UntagResource),
+        new("TagResource", Right.Administer, TagOperations.TagResource) { HasOutput = false },
+        new("UntagResource", Right.Administer, TagOperations.UntagResource) { HasOutput = false },
         new("ListTagsOfResource", Right.Read, TagOperations.ListTagsOfResource),
         new("UpdateTimeToLive", Right.Administer, TimeToLiveOperations.UpdateTimeToLive),
         new("DescribeTimeToLive", Right.Read, TimeToLiveOperations.DescribeTimeToLive),
@@ -35,6 +35,10 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
 
     private static readonly FrozenDictionary<string, ApiOperation> ByTarget =
         All.ToFrozenDictionary(static operation => TargetPrefix + operation.Name, StringComparer.Ordinal);
+
+    /// <summary>Whether a successful response has a body.</summary>
+    /// <remarks>The .NET SDK reads none for an operation without output, so even <c>{}</c> fails its checksum.</remarks>
+    public bool HasOutput { get; private init; } = true;
 
     /// <summary>Returns the operation that an <c>X-Amz-Target</c> header names, or null.</summary>
     public static ApiOperation? Find(string target) => ByTarget.GetValueOrDefault(target);
