@@ -13,7 +13,12 @@ internal static class Candidates
     public static async Task<Matches> Find(
         INodePort node, IndexRange range, int limit, TimeSpan timeout, PartitionId? partition = null)
     {
-        var request = new FindRequest(range, limit) { ReturnsCandidates = true, Partition = partition, Timeout = timeout };
+        var request = new FindRequest(range, limit)
+        {
+            ReturnsCandidates = true,
+            Partition = partition,
+            Timeout = timeout,
+        };
         var outcome = await node.Execute(request).ConfigureAwait(false);
         return outcome as Matches ?? throw ApiException.From(outcome);
     }
@@ -21,7 +26,7 @@ internal static class Candidates
     /// <summary>Returns a candidate's key.</summary>
     public static Key KeyOf(TableDefinition table, IndexPlace place)
     {
-        Invariant.Holds(Key.TryIn(table.Bucket, place.Name.Span, out var key), "The coordinator returns only valid keys.");
+        Invariant.Holds(Key.TryIn(table.Bucket, place.Name.Span, out var key), "A match is a valid key.");
         return key;
     }
 }

@@ -45,7 +45,8 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
     private IndexPlace? StartOf(Item? exclusiveStart) => exclusiveStart is null
         ? null
         : new IndexPlace(
-            IndexTerms.TermOf(index, exclusiveStart) ?? throw ApiException.Validation("The provided starting key is invalid"),
+            IndexTerms.TermOf(index, exclusiveStart)
+                ?? throw ApiException.Validation("The provided starting key is invalid"),
             table.KeyOfItem(exclusiveStart).Name.ToArray());
 
     private async IAsyncEnumerable<Item> Find(IndexRange range, PartitionId? partition, int limit)
@@ -53,7 +54,8 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
         for (var wanted = limit; ;)
         {
             var pageSize = Math.Min(wanted, FindRequest.MaxPageSize);
-            var page = await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition).ConfigureAwait(false);
+            var page = await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition)
+                .ConfigureAwait(false);
             foreach (var places in page.Places.Chunk(ParallelReads))
             {
                 foreach (var item in await Task.WhenAll(places.Select(ReadIfAt)).ConfigureAwait(false))
@@ -75,10 +77,9 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
     // An item that has moved within the index is returned at its new position only, which keeps the order.
     private async Task<Item?> ReadIfAt(IndexPlace place)
     {
-        var stored = await call.Service.Items.Read(Candidates.KeyOf(table, place), call.Remaining).ConfigureAwait(false);
-        return stored is not null && IndexTerms.TermOf(index, stored.Item) is { } term && place.Term.Span.SequenceEqual(term)
-            ? stored.Item
-            : null;
+        var key = Candidates.KeyOf(table, place);
+        if (await call.Items.Read(key, call.Remaining).ConfigureAwait(false) is not { Item: var item }) return null;
+        return IndexTerms.TermOf(index, item) is { } term && place.Term.Span.SequenceEqual(term) ? item : null;
     }
 
     // No set of index rows is enough for a consistent query: they do not show a committed intent, and an item can move
@@ -102,8 +103,8 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
         var request = new RangeReadRequest(partitionKey, SortRange.All, RangeReadRequest.MaxLimit);
         IndexPlace? firstDropped = null;
         var bytes = 0L;
-        await foreach (var (key, found) in Pages.Range(call.Node, request, next => next with { Timeout = call.Remaining })
-            .ConfigureAwait(false))
+        var values = Pages.Range(call.Node, request, next => next with { Timeout = call.Remaining });
+        await foreach (var (key, found) in values.ConfigureAwait(false))
         {
             var item = StoredItem.Of(found).Item;
             if (IndexTerms.TermOf(index, item) is not { } term) continue;

@@ -18,7 +18,7 @@ internal static class IndexTerms
     private const int MaxPartitionKeyBytes = 2048, MaxSortKeyBytes = 1024;
     private const string Invalid = "One or more parameter values were invalid: ";
 
-    /// <summary>Returns an item's terms. An index omits an item that lacks a key attribute or has an invalid one.</summary>
+    /// <summary>Returns an item's terms. An index omits an item with a missing or invalid key attribute.</summary>
     public static List<byte[]> Of(TableDefinition table, Item item)
     {
         List<byte[]> terms = [];
@@ -122,7 +122,8 @@ internal static class IndexTerms
         var reason = "The AttributeValue for a key attribute cannot contain an empty "
             + (key.Type == AttributeType.B ? "binary value." : "string value.");
         return ApiException.Validation("One or more parameter values are not valid. " + (isUpdate
-            ? $"The update expression attempted to update a secondary index key to a value that is not supported. {reason}"
+            ? "The update expression attempted to update a secondary index key to a value that is not supported. "
+                + reason
             : $"A value specified for a secondary index key is not supported. {reason} "
                 + $"IndexName: {index.Name}, IndexKey: {key.Name}"));
     }

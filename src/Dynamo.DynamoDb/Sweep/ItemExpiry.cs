@@ -22,8 +22,8 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         var dueAt = DateTimeOffset.FromUnixTimeSeconds(IndexTerms.ExpiryOf(first.Places[0].Term.Span) + 1);
         if (dueAt <= now)
         {
-            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, table.Id), claim => DeleteAll(table, ttl, claim, cancel))
-                .ConfigureAwait(false);
+            var key = SweepStore.ClaimKey(Name, table.Id);
+            await SweepClaim.Run(store, key, claim => DeleteAll(table, ttl, claim, cancel)).ConfigureAwait(false);
         }
 
         return dueAt;
@@ -31,7 +31,8 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
 
     private static long OldestOf(DateTimeOffset now) => Math.Max(0, now.AddYears(-MaxAgeYears).ToUnixTimeSeconds());
 
-    private async Task DeleteAll(TableDefinition table, TimeToLiveDefinition ttl, SweepClaim claim, CancellationToken cancel)
+    private async Task DeleteAll(
+        TableDefinition table, TimeToLiveDefinition ttl, SweepClaim claim, CancellationToken cancel)
     {
         if (await claim.ReadTrustedTime().ConfigureAwait(false) is not { } now) return;
 

@@ -24,8 +24,9 @@ internal sealed class SweepClaim
     public static async Task Run(SweepStore store, Key key, Func<SweepClaim, Task> task)
     {
         // A failed condition costs a consensus round, and a read does not.
+        if (await store.Read(key).ConfigureAwait(false) is not null) return;
         var claim = new SweepClaim(store, key);
-        if (await store.Read(key).ConfigureAwait(false) is not null || !await claim.Renew().ConfigureAwait(false)) return;
+        if (!await claim.Renew().ConfigureAwait(false)) return;
         try
         {
             await task(claim).ConfigureAwait(false);
@@ -40,15 +41,16 @@ internal sealed class SweepClaim
     public async Task<bool> Renew()
     {
         var holder = new Value { Body = System.Text.Encoding.UTF8.GetBytes(_store.Node.Self.Name) };
-        if (await _store.CompareAndSet(_key, _context, holder, Lifetime).ConfigureAwait(false) is not { } stored) return false;
+        var stored = await _store.CompareAndSet(_key, _context, holder, Lifetime).ConfigureAwait(false);
+        if (stored is null) return false;
         _context = stored.Context;
         return true;
     }
 
-    /// <summary>Returns a time that has passed according to a trusted clock, or null if the claim has expired.</summary>
+    /// <summary>Returns a past time according to a trusted clock, or null if the claim has expired.</summary>
     /// <remarks>
-    /// This is the time of the last renewal. A voter computes an expiry time only while a majority of the members agrees
-    /// with its clock, so this node's own clock does not matter.
+    /// This is the time of the last renewal. A voter computes an expiry time only while a majority of the members
+    /// agrees with its clock, so this node's own clock does not matter.
     /// </remarks>
     public async Task<DateTimeOffset?> ReadTrustedTime() =>
         await _store.Read(_key).ConfigureAwait(false) is { Siblings: [{ ExpiresAt: > 0 and var expiresAt }] }

@@ -48,14 +48,14 @@ internal sealed class SweepStore(INodePort node)
     /// <summary>Reads the stored states of all tables, by table id.</summary>
     public async Task<Dictionary<string, SweepState>> ReadStates()
     {
-        var request = new RangeReadRequest(StateKey(""), SortRange.All, RangeReadRequest.MaxLimit) { Timeout = Timeout };
+        var request = new RangeReadRequest(StateKey(""), SortRange.All, PageSize) { Timeout = Timeout };
         var states = new Dictionary<string, SweepState>(StringComparer.Ordinal);
         await foreach (var (key, found) in Pages.Range(node, request).ConfigureAwait(false))
             states[System.Text.Encoding.UTF8.GetString(key.SortKey)] = SweepState.Of(found);
         return states;
     }
 
-    /// <summary>Stores a table's state and returns it, or null if another node has changed it since it was read.</summary>
+    /// <summary>Stores a table's state and returns it, or null if it has changed since it was read.</summary>
     public async Task<SweepState?> WriteState(string tableId, SweepState state) =>
         await CompareAndSet(StateKey(tableId), state.Context, state.Encode()).ConfigureAwait(false) is { } stored
             ? state with { Context = stored.Context }

@@ -5,17 +5,17 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>A node's background work on tables: index backfill, statistics, time to live, and purging.</summary>
 /// <remarks>
-/// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a place on
-/// the ring, so it does not matter which nodes are up or serve the API. Without the tables' type, a poll sends nothing.
+/// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a
+/// position on the ring, so it does not matter which nodes are up. Without the tables' type, a poll sends nothing.
 /// </remarks>
 internal sealed class Sweeper
 {
     private static readonly TimeSpan PollEvery = TimeSpan.FromSeconds(5), PollDuringBackfill = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30), MaxPollEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1), StopTimeout = TimeSpan.FromSeconds(1);
 
-    // With very many tables, polls become rarer so that they take at most this part of the time.
-    private const int PollShare = 20;
+    // A poll reads every table's definition, so with more tables than this, polls become rarer in proportion.
+    private const double TablesPerPoll = 250;
 
     private readonly Catalog _catalog;
     private readonly TimeProvider _time;
@@ -58,16 +58,14 @@ internal sealed class Sweeper
         var poll = new Job("Reading the tables for background work");
         while (await Wait(delay, cancel).ConfigureAwait(false))
         {
-            var began = Uptime;
             delay = PollEvery;
             await Try(poll, async () => delay = await Poll(cancel).WaitAsync(cancel).ConfigureAwait(false), cancel)
                 .ConfigureAwait(false);
-            if (poll.FailingSince is null)
-                delay = TimeSpan.FromTicks(Math.Clamp((Uptime - began).Ticks * PollShare, delay.Ticks, MaxPollEvery.Ticks));
         }
 
         // A task that ends in time releases its claim, so that another node need not wait for it to expire.
-        await Task.WhenAll(_jobs.Values.Select(static job => job.Running)).WaitAsync(StopTimeout, _time, CancellationToken.None)
+        await Task.WhenAll(_jobs.Values.Select(static job => job.Running))
+            .WaitAsync(StopTimeout, _time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -94,34 +92,47 @@ internal sealed class Sweeper
         if (ids.Count == 0) return PollEvery;
 
         var states = await _store.ReadStates().ConfigureAwait(false);
-        var now = _time.GetUtcNow();
-        foreach (var table in tables)
+        foreach (var table in tables) StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
+        foreach (var table in deleted)
         {
-            var state = states.GetValueOrDefault(table.Id, SweepState.Initial);
-            var pass = new TablePass(_store, _catalog, _time);
-            if (state.NeedsBackfill(table))
-                Start(SweepTask.Backfill, table.Id, $"Indexing the table {table.Name}", _ => pass.Run(table, cancel), cancel);
-            else if (state.IsDue(now))
-                Start(SweepTask.Statistics, table.Id, $"Checking the table {table.Name}", _ => pass.Run(table, cancel), cancel);
-            if (table.TimeToLive is { } ttl)
-                Start(SweepTask.Expiry, table.Id, $"Deleting expired items of {table.Name}", job => Expire(job, table, ttl, cancel), cancel);
+            if (!TablePurge.IsDue(states.GetValueOrDefault(table.Id, SweepState.Initial), _time.GetUtcNow())) continue;
+            var purge = new TablePurge(_store, _catalog, _time);
+            Start(SweepTask.Purge, table.Id, table.Id, _ => purge.Run(table, cancel), cancel);
         }
 
-        var purge = new TablePurge(_store, _catalog, _time);
-        foreach (var table in deleted.Where(table => TablePurge.IsDue(states.GetValueOrDefault(table.Id, SweepState.Initial), now)))
-            Start(SweepTask.Purge, table.Id, $"Purging the deleted table with the id {table.Id}", _ => purge.Run(table, cancel), cancel);
-        return tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling)) ? PollDuringBackfill : PollEvery;
+        var isBackfilling = tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling));
+        return (isBackfilling ? PollDuringBackfill : PollEvery) * Math.Max(1.0, ids.Count / TablesPerPoll);
+    }
+
+    private void StartTasks(TableDefinition table, SweepState state, CancellationToken cancel)
+    {
+        var isBackfill = state.NeedsBackfill(table);
+        if (isBackfill || state.IsDue(_time.GetUtcNow()))
+        {
+            var task = isBackfill ? SweepTask.Backfill : SweepTask.Statistics;
+            Start(task, table.Id, table.Name, _ => new TablePass(_store, _catalog, _time).Run(table, cancel), cancel);
+        }
+
+        if (table.TimeToLive is { } ttl)
+            Start(SweepTask.Expiry, table.Id, table.Name, job => Expire(job, table, ttl, cancel), cancel);
     }
 
     private async Task Expire(Job job, TableDefinition table, TimeToLiveDefinition ttl, CancellationToken cancel)
     {
         var dueAt = await new ItemExpiry(_store, _catalog, _time).Run(table, ttl, cancel).ConfigureAwait(false);
-        job.NotBefore = Uptime + (dueAt - _time.GetUtcNow() is { } left && left < ExpiryCheckEvery ? left : ExpiryCheckEvery);
+        var left = dueAt - _time.GetUtcNow();
+        job.NotBefore = Uptime + (left < ExpiryCheckEvery ? left.Value : ExpiryCheckEvery);
     }
 
-    private void Start(SweepTask task, string tableId, string description, Func<Job, Task> work, CancellationToken cancel)
+    private void Start(SweepTask task, string tableId, string name, Func<Job, Task> work, CancellationToken cancel)
     {
-        var job = _jobs.GetOrAdd((task, tableId), _ => new Job(description));
+        var job = _jobs.GetOrAdd((task, tableId), _ => new Job(task switch
+        {
+            SweepTask.Backfill => $"Indexing the table {name}",
+            SweepTask.Statistics => $"Checking the table {name}",
+            SweepTask.Expiry => $"Deleting the expired items of the table {name}",
+            _ => $"Purging the deleted table with the id {name}",
+        }));
         if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
         var slots = _slots[(int)task];
         job.Running = Try(job, async () =>

@@ -2,8 +2,8 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>One pass over a table, which corrects the index terms of its items and counts them.</summary>
 /// <remarks>
-/// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted indexes,
-/// and correct writes that were encoded with an old definition but took effect only after the backfill had passed them.
+/// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted
+/// indexes, and correct writes that were encoded with an old definition but took effect behind the backfill.
 /// </remarks>
 internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider time)
 {
@@ -33,10 +33,11 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         var terms = IndexTerms.Of(table, StoredItem.Decode(value));
 
         // This node's definition may be outdated, so it must not remove the terms of an index that it does not know.
-        terms.AddRange(stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId).Take(IndexedValue.MaxTerms - terms.Count));
-        return terms.Count == stored.Count && terms.Zip(stored).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second))
-            ? null
-            : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
+        var newer = stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId);
+        terms.AddRange(newer.Take(IndexedValue.MaxTerms - terms.Count));
+        var isSame = terms.Count == stored.Count
+            && terms.Zip(stored).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second));
+        return isSame ? null : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
     }
 
     private async Task Run(TableDefinition table, SweepState state, SweepClaim claim, CancellationToken cancel)
@@ -62,13 +63,14 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             table = current;
 
             // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
-            if (await store.WriteState(table.Id, state with { Progress = progress }).ConfigureAwait(false) is not { } saved
-                || !await claim.Renew().ConfigureAwait(false)) return;
+            var saved = await store.WriteState(table.Id, state with { Progress = progress }).ConfigureAwait(false);
+            if (saved is null || !await claim.Renew().ConfigureAwait(false)) return;
             state = saved;
         }
 
         var isChanged = !progress.Counted.HasSameTotalsAs(state.Statistics);
-        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, time.GetElapsedTime(startedAt));
+        var duration = time.GetElapsedTime(startedAt);
+        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, duration);
         var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, progress.Counted);
         await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
 
@@ -77,7 +79,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
     }
 
-    // Passes become rarer while a table does not change, and take at most a tenth of the time until the limit.
+    // Passes become rarer while a table does not change, and the interval is at least ten times their duration.
     private static TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan duration) =>
         TimeSpan.FromTicks(Math.Clamp(
             Math.Max(isChanged ? 0 : 4 * previous.Ticks, 10 * duration.Ticks),

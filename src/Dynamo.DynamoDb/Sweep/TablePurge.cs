@@ -36,13 +36,17 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
 
             // A copy can bring the id back, and writes the definition before the items. Checking after the read
             // therefore protects every item that it writes.
-            if (!page.Items.IsEmpty
-                && !(await catalog.ListDeleted().ConfigureAwait(false)).Any(deleted => deleted.Id == table.Id)) return false;
-            await SweepStore.ForEach(page.Items, item => store.CompareAndSet(item.Key, item.Found.Context, null), cancel)
-                .ConfigureAwait(false);
+            if (!page.Items.IsEmpty && !await IsStillDeleted(table).ConfigureAwait(false)) return false;
+            await SweepStore.ForEach(page.Items, Delete, cancel).ConfigureAwait(false);
             if (page.Next is not { } next) return true;
-            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false)) return false;
+            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false))
+                return false;
             from = next;
         }
     }
+
+    private Task Delete(KeyedValue item) => store.CompareAndSet(item.Key, item.Found.Context, null);
+
+    private async Task<bool> IsStillDeleted(DeletedTable table) =>
+        (await catalog.ListDeleted().ConfigureAwait(false)).Any(deleted => deleted.Id == table.Id);
 }

@@ -1,6 +1,6 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>The number and size of the items of a table and of its indexes, as one pass of the sweep counted them.</summary>
+/// <summary>The number and size of the items of a table and of its indexes, as counted by one pass.</summary>
 internal sealed class TableStatistics
 {
     private const int TableId = 0;
@@ -32,7 +32,10 @@ internal sealed class TableStatistics
     {
         Add(TableId, item.Size);
         foreach (var index in table.Indexes)
-            if (IndexTerms.TermOf(index, item) is not null) Add(index.Id, new ReadTarget(table, index).Project(item).Size);
+        {
+            if (IndexTerms.TermOf(index, item) is null) continue;
+            Add(index.Id, new ReadTarget(table, index).Project(item).Size);
+        }
     }
 
     public bool HasSameTotalsAs(TableStatistics other) => _totals.SequenceEqual(other._totals);
