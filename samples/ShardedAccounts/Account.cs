@@ -48,7 +48,8 @@ internal sealed class Account : ReceivePersistentActor
         // A deposit that would overflow also gives a negative sum.
         if (unchecked(_balance + book.Amount) < 0)
         {
-            Sender.Tell(new AccountReply(_balance, book.Amount < 0 ? "Insufficient funds." : "The amount is too large."));
+            var error = book.Amount < 0 ? "Insufficient funds." : "The amount is too large.";
+            Sender.Tell(new AccountReply(_balance, error));
             return;
         }
 

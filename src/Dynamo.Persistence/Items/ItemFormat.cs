@@ -10,7 +10,7 @@ namespace Dynamo.Persistence;
 /// <param name="Version">The version.</param>
 internal sealed record Item(string Key, ReadOnlyMemory<byte>? Bytes, string Version);
 
-/// <summary>The encoding that all items share: a format version, fixed fields, and a body that fills the rest.</summary>
+/// <summary>The encoding of items: a format version, fixed fields, and a body that fills the rest.</summary>
 internal static class ItemFormat
 {
     private const byte Version = 1;

@@ -87,6 +87,7 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
                 ? Option<(IAsyncEnumerator<IEnumerable<T>>?, IEnumerable<T>)>.Create((pages, pages.Current))
                 : Option<(IAsyncEnumerator<IEnumerable<T>>?, IEnumerable<T>)>.None;
         })
+        .SelectError(static fault => fault is AggregateException { InnerException: { } cause } ? cause : fault)
         .SelectMany(static page => page)
         .Buffer(2, OverflowStrategy.Backpressure);
 
@@ -116,7 +117,8 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
         var payload = stored.Payload.ToObject(_system);
         return _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events.Select(adapted =>
             new EventEnvelope(
-                Offset.Sequence(stored.SequenceNr), keys.Id, stored.SequenceNr, adapted, stored.Timestamp, stored.Tags));
+                Offset.Sequence(stored.SequenceNr), keys.Id, stored.SequenceNr, adapted, stored.Timestamp,
+                stored.Tags));
     }
 
     private async IAsyncEnumerable<IEnumerable<string>> ReadIds()

@@ -2,7 +2,7 @@ using Akka.Persistence;
 
 namespace Dynamo.Persistence;
 
-/// <summary>The item that makes a snapshot visible. It holds a small snapshot, and names a large one's pieces.</summary>
+/// <summary>The item that makes a snapshot visible. It holds a small one, and names a large one's pieces.</summary>
 /// <param name="SequenceNr">The sequence number.</param>
 /// <param name="Timestamp">The time in the snapshot's metadata.</param>
 /// <param name="SaveId">The ID of the save, a version 7 UUID, which contains the time at which it began.</param>

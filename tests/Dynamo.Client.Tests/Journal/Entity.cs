@@ -67,7 +67,7 @@ internal sealed class Entity : ReceivePersistentActor
 /// <summary>The commands of an <see cref="Entity"/>. Each throws the failure or rejection that it causes.</summary>
 internal sealed class EntityRef(IActorRef actor)
 {
-    /// <summary>Returns an event of which three fill a chunk.</summary>
+    /// <summary>Returns an event of which two fill a chunk.</summary>
     public static string Large(int number) => $"{number}:".PadRight(1_500, 'x');
 
     /// <summary>Asserts that an operation fails with a fault, and returns the message.</summary>

@@ -201,7 +201,8 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
                 Assert.Equal(written.Skip(deleted), (await entities[side].State()).Events);
                 var from = random.Next(written.Count) + 1;
                 var part = await _left.Collect(_left.Queries.CurrentEventsByPersistenceId(_id, from, from + 9));
-                Assert.Equal(written.Take(from + 9).Skip(Math.Max(from - 1, deleted)), part.Select(static e => e.Event));
+                var expected = written.Take(from + 9).Skip(Math.Max(from - 1, deleted));
+                Assert.Equal(expected, part.Select(static e => e.Event));
             }
 
             known[side] = written.Count;
@@ -231,13 +232,13 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
         await entity.PersistLarge(1, 1);
         var head = SortedKey.Of(_id, "head");
         var backup = await shared.Client.ReadAsync<byte[]>(JournalCluster.Bucket, head);
-        await entity.PersistLarge(2, 3);
+        await entity.PersistLarge(2, 2);
         await Eventually("the chunk is stored", async () => (await shared.Keys(_id, "events-")).Count == 1);
         await shared.Client.WriteAsync(JournalCluster.Bucket, head, backup);
 
-        await (await _right.Start(_id)).PersistLarge(4, 4);
+        await (await _right.Start(_id)).PersistLarge(3, 3);
 
-        Assert.Equal(Enumerable.Range(1, 4).Select(Large), (await _left.Recover(_id)).Events);
+        Assert.Equal(Enumerable.Range(1, 3).Select(Large), (await _left.Recover(_id)).Events);
     }
 
     [Fact]

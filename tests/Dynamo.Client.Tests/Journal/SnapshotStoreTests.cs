@@ -43,7 +43,8 @@ public sealed class SnapshotStoreTests(JournalCluster shared) : IAsyncLifetime
     {
         _app.InterceptWrite("-000001", static _ => throw new DynamoException(Key.Of("b", "k"), new BadRequest("No.")));
 
-        await Assert.ThrowsAsync<DynamoException>(() => _entity.Run(static e => e.SaveSnapshot(new string('y', 9_000))));
+        var save = _entity.Run(static entity => entity.SaveSnapshot(new string('y', 9_000)));
+        await Assert.ThrowsAsync<DynamoException>(() => save);
 
         Assert.Equal(Enumerable.Range(1, 6).Select(Large), (await _app.Recover(_id)).Events);
     }

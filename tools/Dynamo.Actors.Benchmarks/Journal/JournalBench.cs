@@ -38,7 +38,8 @@ internal sealed class JournalBench(ActorSystem system)
                 await load.RunWorkers(long.MaxValue, (_, worker) => Persist(entities[worker], 1));
                 break;
             case "fill":
-                await load.RunWorkers(1, (_, _) => Fill(entities[0], options.Number("--events"), options.Number("--batch")));
+                await load.RunWorkers(
+                    1, (_, _) => Fill(entities[0], options.Number("--events"), options.Number("--batch")));
                 break;
             case "recover":
                 var events = options.Number("--events");

@@ -70,7 +70,8 @@ internal sealed class PostgresCluster : ServerGroup
         while (await Output(["psql", .. Primary, "-XAtc", query, "postgres"], cancel) is not (0, "t"))
         {
             CheckAlive();
-            if (DateTime.UtcNow > end) throw new BenchException($"PostgreSQL did not start; its logs are in {_env.Logs}.");
+            if (DateTime.UtcNow > end)
+                throw new BenchException($"PostgreSQL did not start; its logs are in {_env.Logs}.");
             await Task.Delay(200, cancel);
         }
     }

@@ -11,8 +11,8 @@ internal static class JournalScenario
     private const string Ours = "dynamo", Theirs = "postgresql", Persist = "persist", Recover = "recover";
     private const string Old = "dynamo long journal", New = "dynamo new journal", EventRate = "events_per_second";
 
-    // Sixteen events at a time give the same chunks as single events, in a fraction of the time.
-    private const int RecoveryBatch = 16, LongBatch = 500;
+    // Ten events at a time give about the same chunks as single events, in a fraction of the time.
+    private const int RecoveryBatch = 10, LongBatch = 500;
 
     public static IEnumerable<Comparison> Comparisons =>
     [

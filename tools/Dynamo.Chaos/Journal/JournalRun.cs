@@ -28,7 +28,8 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     {
         if (options.ClientProgram is null)
             throw new ChaosException("No client program was specified; start this with ./build.sh chaos.");
-        using var fleet = new Fleet(bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
+        using var fleet = new Fleet(
+            bed, options.Nodes, options.NodeProgram, run, options.Histories, diskMegabytes: 192);
         fleet.Engine = options.Engine;
         var journal = new JournalRun(options, fleet, run, log);
         try
@@ -84,7 +85,8 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         while (true)
         {
             var life = ShortestLifeSeconds + random.Below(LongestLifeSeconds - ShortestLifeSeconds + 1);
-            if (await Task.WhenAny(until, Task.Delay(TimeSpan.FromSeconds(life), CancellationToken.None)) == until) return;
+            var due = Task.Delay(TimeSpan.FromSeconds(life), cancel);
+            if (await Task.WhenAny(until, due) == until) return;
             cancel.ThrowIfCancellationRequested();
             var victim = _kills++ % Applications;
             log($"kill-app   kill -9 of application node {victim + 1}");
