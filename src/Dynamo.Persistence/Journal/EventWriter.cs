@@ -16,6 +16,9 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
     // An outdated or evicted entry costs only a read, because every write is conditional on the head's version.
     private readonly RecentCache<KnownHead> _heads = new(static known => known.Head.Tail.Length);
 
+    // Each writer's last failed batch, without its records. An entry matters only until that actor has stopped.
+    private readonly RecentCache<EventBatch> _failures = new(static _ => 0);
+
     /// <summary>Returns the largest size of a batch's records.</summary>
     public int MaxBatchBytes(EntityKeys keys) => items.Settings.MaxValueBytes - Head.OverheadOf(keys);
 
@@ -34,7 +37,7 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
     public Task Append(IReadOnlyList<EventBatch> batches, Deadline deadline) =>
         _queue.Run(batches[0].Keys.Id, async () =>
         {
-            foreach (var batch in batches) await Append(batch, deadline).ConfigureAwait(false);
+            foreach (var batch in batches) await AppendUnlessFailed(batch, deadline).ConfigureAwait(false);
         });
 
     /// <summary>Deletes the events up to a sequence number, and removes their chunks.</summary>
@@ -44,6 +47,28 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         if (deletedTo == 0) return;
         await items.CleanUp(items.DeleteAll(items.ReadRange(keys.Chunks(0, deletedTo))), keys, deadline)
             .ConfigureAwait(false);
+    }
+
+    // An actor that has restarted can send a write before it learns that the previous one has failed. If another
+    // incarnation has taken the failed write's numbers, the head alone would accept this one.
+    private async Task AppendUnlessFailed(EventBatch batch, Deadline deadline)
+    {
+        var writer = $"{batch.Writer}/{batch.Keys.Id}";
+        if (_failures.Find(writer) is { } failed && failed.First < batch.First && batch.Writer.Length > 0)
+            throw new DynamoPersistenceException(
+                PersistenceFault.ConcurrentWriter,
+                $"The event {batch.First} of '{batch.Keys.Id}' cannot be stored, because the write of the event "
+                + $"{failed.First} has failed. Start the actor again, so that it recovers what is stored.");
+        try
+        {
+            await Append(batch, deadline).ConfigureAwait(false);
+            _failures.Remove(writer);
+        }
+        catch
+        {
+            _failures.Store(writer, batch with { Records = default });
+            throw;
+        }
     }
 
     private async Task Append(EventBatch batch, Deadline deadline)

@@ -14,30 +14,34 @@ internal sealed class SnapshotItems(ItemStore items)
 
     public async Task Save(EntityKeys keys, SnapshotMetadata metadata, Payload payload, Deadline deadline)
     {
-        var header = new SnapshotHeader(
+        var whole = new SnapshotHeader(
             metadata.SequenceNr, metadata.Timestamp, Guid.CreateVersion7(), payload.SerializerId, payload.Manifest,
             payload.Bytes.Length, Pieces: 0, payload.Bytes);
-        var overhead = (header with { Body = default }).ToBytes().Length;
-        if (payload.Bytes.Length > Math.Min(MaxHeaderBytes, items.Settings.MaxValueBytes) - overhead)
-            header = await WritePieces(keys, header, deadline).ConfigureAwait(false);
-
-        // An unconditional write that arrived late could replace a newer header with one whose pieces are gone.
-        var key = keys.Snapshot(header.SequenceNr);
-        var bytes = header.ToBytes();
-        var version = "";
-        SnapshotHeader? replaced = null;
-        while (await items.TryReplace(key, bytes, version, deadline).ConfigureAwait(false) is null)
+        var overhead = (whole with { Body = default }).ToBytes().Length;
+        var needsPieces = payload.Bytes.Length > Math.Min(MaxHeaderBytes, items.Settings.MaxValueBytes) - overhead;
+        var key = keys.Snapshot(whole.SequenceNr);
+        // The key is usually absent, but a wrong guess must not cost a second copy of the pieces.
+        var current = needsPieces
+            ? await items.Read(key, deadline).ConfigureAwait(false)
+            : new Item(key, Bytes: null, Version: "");
+        HashSet<Guid> superseded = [];
+        while (true)
         {
-            var current = await items.Read(key, deadline).ConfigureAwait(false);
-            var found = current.Bytes is null ? null : SnapshotHeader.Of(current);
-            if (found?.SaveId == header.SaveId) break;
-            replaced = found;
-            version = current.Version;
+            if (HeaderIn(current) is { Pieces: > 0 } replaced) superseded.Add(replaced.SaveId);
+            // Each attempt has pieces of its own. The previous one may have been applied, and then replaced or deleted
+            // by another incarnation, which removes its pieces.
+            var header = needsPieces ? await WritePieces(keys, whole, deadline).ConfigureAwait(false) : whole;
+            // An unconditional write that arrived late could replace a newer header with one whose pieces are gone.
+            var bytes = header.ToBytes();
+            if (await items.TryReplace(key, bytes, current.Version, deadline).ConfigureAwait(false) is not null) break;
+            current = await items.Read(key, deadline).ConfigureAwait(false);
+            if (HeaderIn(current)?.SaveId == header.SaveId) break;
+            if (needsPieces) superseded.Add(header.SaveId);
         }
 
-        if (replaced is not { Pieces: > 0 }) return;
-        var removal = RemovePieces(keys, header.SequenceNr, header.SequenceNr, [replaced.SaveId]);
-        await items.CleanUp(removal, keys, deadline).ConfigureAwait(false);
+        if (superseded.Count == 0) return;
+        await items.CleanUp(RemovePieces(keys, whole.SequenceNr, whole.SequenceNr, superseded), keys, deadline)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Returns the header of the latest snapshot that matches the criteria, or null.</summary>
@@ -80,6 +84,8 @@ internal sealed class SnapshotItems(ItemStore items)
             .ConfigureAwait(false);
     }
 
+    private static SnapshotHeader? HeaderIn(Item item) => item.Bytes is null ? null : SnapshotHeader.Of(item);
+
     private IAsyncEnumerable<Item> Matching(EntityKeys keys, SnapshotSelectionCriteria criteria) =>
         criteria.MaxSequenceNr < Math.Max(criteria.MinSequenceNr, 0)
             ? AsyncEnumerable.Empty<Item>()
@@ -88,14 +94,15 @@ internal sealed class SnapshotItems(ItemStore items)
 
     private async Task<SnapshotHeader> WritePieces(EntityKeys keys, SnapshotHeader header, Deadline deadline)
     {
+        var saveId = Guid.CreateVersion7();
         var size = Math.Min(MaxPieceBytes, items.Settings.MaxValueBytes);
         var count = (int)(((long)header.Length + size - 1) / size);
         await Parallel.ForAsync(0, count, InParallel, (index, _) =>
         {
             var piece = header.Body.Slice(index * size, Math.Min(size, header.Length - (index * size)));
-            return new ValueTask(items.Create(keys.Piece(header.SequenceNr, header.SaveId, index), piece, deadline));
+            return new ValueTask(items.Create(keys.Piece(header.SequenceNr, saveId, index), piece, deadline));
         }).ConfigureAwait(false);
-        return header with { Pieces = count, Body = default };
+        return header with { SaveId = saveId, Pieces = count, Body = default };
     }
 
     // Returns null if a piece is missing.
@@ -137,6 +144,6 @@ internal sealed class SnapshotItems(ItemStore items)
     {
         if (DateTimeOffset.UtcNow - SnapshotHeader.StartOf(saveId) < _abandonedAfter) return false;
         var header = await items.Read(keys.Snapshot(sequenceNr), items.NewDeadline()).ConfigureAwait(false);
-        return header.Bytes is null || SnapshotHeader.Of(header).SaveId != saveId;
+        return HeaderIn(header)?.SaveId != saveId;
     }
 }

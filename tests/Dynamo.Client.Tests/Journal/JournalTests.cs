@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Persistence;
 using Dynamo.Persistence;
 using static Dynamo.Client.Tests.Journal.EntityRef;
@@ -24,6 +25,38 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
         Assert.Contains("ends at 7 instead of 0", await Fails(PersistenceFault.ConcurrentWriter, stale.Persist("a")));
         var recovered = await _left.Recover(_id);
         Assert.Equal((0, 7), (recovered.Events.Length, recovered.SequenceNr));
+    }
+
+    // An actor that has restarted can have two writes in flight, because it takes a late response to its previous
+    // instance for its own.
+    [Fact]
+    public async Task A_write_that_follows_a_failed_one_does_not_build_on_the_other_incarnation()
+    {
+        var journal = Akka.Persistence.Persistence.Instance.Apply(_left.System).JournalFor("");
+        Task<IJournalResponse> Write(long number) => journal.Ask<IJournalResponse>(
+            replyTo => new WriteMessages(
+                [new AtomicWrite(new Persistent("stale", number, _id, writerGuid: "stale"))], replyTo, 1),
+            DefaultLimit, CancellationToken.None);
+        await (await _right.Start(_id)).Persist("a");
+
+        var responses = await Task.WhenAll(Write(1), Write(2));
+
+        Assert.Equal(["a"], (await _right.Recover(_id)).Events);
+        Assert.All(responses, static response => Assert.IsType<WriteMessagesFailed>(response));
+    }
+
+    [Fact]
+    public async Task The_largest_allowed_event_fits_the_default_limit_of_the_nodes()
+    {
+        // The head has 37 bytes, and the record of a JSON string has 66 in addition to its characters.
+        var largest = new string('x', (1 << 20) - 37 - 66);
+        var entity = await _left.Start(_id);
+
+        await Fails(PersistenceFault.TooLarge, entity.Persist(largest + 'x'));
+        await entity.Persist(largest);
+        await entity.Persist("a");
+
+        Assert.Equal([largest, "a"], (await _right.Recover(_id)).Events);
     }
 
     [Fact]

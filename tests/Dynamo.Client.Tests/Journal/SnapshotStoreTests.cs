@@ -64,6 +64,27 @@ public sealed class SnapshotStoreTests(JournalCluster shared) : IAsyncLifetime
         Assert.Equal(Enumerable.Range(1, 7).Select(Large), (await _app.Recover(_id)).Events);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_header_is_not_stored_again_after_another_incarnation_has_removed_its_pieces(bool replaces)
+    {
+        await _entity.PersistLarge(7, 7);
+        await using var right = new Application(shared.Client);
+        var other = await right.Start(_id);
+        _app.InterceptWrite("/snapshot-", async send =>
+        {
+            await send();
+            await (replaces ? other.Snapshot() : other.Run(static entity => entity.DeleteSnapshot(7)));
+            throw Application.Unknown();
+        });
+
+        await _entity.Snapshot();
+
+        Assert.Equal(Enumerable.Range(1, 7).Select(Large), (await _app.Recover(_id)).Events);
+        Assert.Equal(3, (await shared.Keys(_id, $"piece-{7:D19}")).Count);
+    }
+
     [Fact]
     public async Task A_missing_piece_fails_the_recovery()
     {
