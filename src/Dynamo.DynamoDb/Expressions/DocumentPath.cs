@@ -38,6 +38,8 @@ internal readonly struct PathStep
 /// <summary>A path to an attribute or a nested value, such as <c>orders[2].total</c>.</summary>
 internal sealed class DocumentPath(ImmutableArray<PathStep> steps) : Operand
 {
+    private const int MaxShownNameBytes = 255;
+
     public ImmutableArray<PathStep> Steps => steps;
 
     /// <summary>Gets the name of the top-level attribute.</summary>
@@ -65,5 +67,10 @@ internal sealed class DocumentPath(ImmutableArray<PathStep> steps) : Operand
         && steps.Zip(other.Steps).All(static pair => PathStep.Order.Compare(pair.First, pair.Second) == 0);
 
     /// <summary>Returns the path as DynamoDB's error messages show it, such as <c>[orders, [2], total]</c>.</summary>
-    public override string ToString() => $"[{string.Join(", ", steps)}]";
+    public override string ToString() => $"[{string.Join(", ", steps.Select(Show))}]";
+
+    // A placeholder of two characters can stand for a name of 64 KB, in each of a thousand steps.
+    private static string Show(PathStep step) => step.Name.Length <= MaxShownNameBytes
+        ? step.ToString()
+        : Encoding.UTF8.GetString(step.Name.Span[..MaxShownNameBytes]) + "...";
 }

@@ -182,7 +182,7 @@ internal abstract class ExpressionParser
         var path = ParsePath();
         if (tree.Add(path) is not { } clash) return path;
 
-        // Placeholders can make a path megabytes long, so it is formatted at most once for each kind of clash.
+        // Placeholders can make a path very long, so it is formatted at most once for each kind of clash.
         var fault = clash.IsOverlap ? ExpressionFault.PathOverlap : ExpressionFault.PathConflict;
         if (IsOutranked(fault)) return path;
         Report(fault, $"Two document paths {(clash.IsOverlap ? "overlap" : "conflict")} with each other; "

@@ -54,7 +54,8 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
         {
             if (Evaluate(actions[i], old) is not { } value) continue;
             values[i] = value;
-            if (actions[i].Path.Steps.Length - 1 + value.Levels > AttributeValue.MaxLevels) throw ValueReader.TooDeep();
+            var levelsAbove = actions[i].Path.Steps.Length - 1;
+            if (value.IsDeeperThan(AttributeValue.MaxLevels - levelsAbove)) throw ValueReader.TooDeep();
 
             // The paths are disjoint, so the item will hold all these values. Checking now bounds the memory used.
             size += value.Size;

@@ -31,7 +31,7 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
     // A local index is scanned in the order of its table, so that ConsistentRead can differ between pages.
     public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
     {
-        if (index.IsLocal) return Indexed(new TableSource(call, table).Scan(segment, exclusiveStart, limit));
+        if (index.IsLocal) return ScanTable(segment, exclusiveStart, limit);
 
         var range = IndexTerms.RangeOf(table, index, segment);
         var start = StartOf(exclusiveStart);
@@ -128,23 +128,31 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
         static int SizeOf(Item item, IndexPlace place) => item.Bytes.Length + place.Term.Length + place.Name.Length;
     }
 
-    private async IAsyncEnumerable<Item> Indexed(IAsyncEnumerable<Item> items)
+    private async IAsyncEnumerable<Item> ScanTable(Segment segment, Item? exclusiveStart, int limit)
     {
-        await foreach (var item in items.ConfigureAwait(false))
+        var source = new TableSource(call, table);
+        await foreach (var item in source.Scan(segment, exclusiveStart, limit).ConfigureAwait(false))
         {
             if (IndexTerms.TermOf(index, item) is not null)
             {
                 yield return item;
             }
-            else if (call.Remaining < call.Service.RequestTimeout / 2)
+            else if (call.IsLate)
             {
-                // Only the table's key determines the position, but a LastEvaluatedKey needs the index's sort key too.
-                var (name, type) = index.SortKeys[0];
-                StoppedAt = item.With(name, type == AttributeType.N
-                    ? AttributeValue.Of(Number.Of(0))
-                    : AttributeValue.FromKeyBytes(type, "0"u8.ToArray()));
+                StopAt(item);
                 yield break;
             }
         }
+
+        if (source.StoppedAt is { } key) StopAt(key);
+    }
+
+    // Only the table's key determines the position, but a LastEvaluatedKey needs the index's sort key too.
+    private void StopAt(Item item)
+    {
+        var sortKey = index.SortKeys[0];
+        StoppedAt = table.Keys.Contains(sortKey) ? item : item.With(sortKey.Name, sortKey.Type == AttributeType.N
+            ? AttributeValue.Of(Number.Of(0))
+            : AttributeValue.FromKeyBytes(sortKey.Type, "0"u8.ToArray()));
     }
 }

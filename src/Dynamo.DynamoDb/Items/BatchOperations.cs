@@ -179,9 +179,9 @@ internal static class BatchOperations
     }
 
     private static JsonElement RequestItems(RequestReader request, string operation) =>
-        request.Map("RequestItems") is { } tables && tables.GetPropertyCount() > 0
-            ? tables
-            : throw ApiException.Validation($"The requestItems parameter is required for {operation}");
+        request.Map("RequestItems") is not { } tables || tables.GetPropertyCount() == 0
+            ? throw ApiException.Validation($"The requestItems parameter is required for {operation}")
+            : tables.GetPropertyCount() > MaxReads ? throw TooMany(operation) : tables;
 
     private static ApiException TooMany(string operation) =>
         ApiException.Validation($"Too many items requested for the {operation} call");
@@ -193,6 +193,7 @@ internal static class BatchOperations
     }
 
     // An unknown outcome fails the whole call, because an item that is returned as unprocessed was not written.
+    // No other error may do so: it would tell the client that the other items were not written either.
     private static async Task<(T? Value, ApiException? Rejection)> OrRejection<T>(Task<T> operation)
         where T : class?
     {
@@ -200,8 +201,7 @@ internal static class BatchOperations
         {
             return (await operation.ConfigureAwait(false), null);
         }
-        catch (ApiException error)
-            when (error is { Code: "ThrottlingException" or "TransactionConflictException" } or { Status: 503 })
+        catch (ApiException error) when (error.Status != 500)
         {
             return (null, error);
         }

@@ -38,7 +38,9 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
                 // evaluation could apply an ADD twice, or fail the condition on this request's own write.
                 var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
                 var written = Write(key, change.Encode(), condition, old?.Context ?? default, TimeToWrite(call));
-                if (await written.ConfigureAwait(false)) return change;
+                if (!await written.ConfigureAwait(false)) continue;
+                await Reindexing.AfterWrite(call, key, change).ConfigureAwait(false);
+                return change;
             }
         }
         finally

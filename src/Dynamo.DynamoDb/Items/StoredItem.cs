@@ -43,8 +43,13 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
         var from = new WireReader(payload.Span);
         var format = from.Byte();
         from.Bytes(payload.Length);
-        return format == Format && !from.Failed
-            ? Item.FromBytes(payload[from.Position..])
-            : throw new InvalidDataException($"A stored item is damaged, or has the unknown format {format}.");
+        if (format != Format || from.Failed)
+            throw new InvalidDataException($"A stored item is damaged, or has the unknown format {format}.");
+
+        // A copy or a backup can supply any bytes, and the code that sizes or writes an item is recursive.
+        var item = Item.FromBytes(payload[from.Position..]);
+        return item.Map.IsDeeperThan(1 + AttributeValue.MaxLevels)
+            ? throw new InvalidDataException($"A stored item has more than {AttributeValue.MaxLevels} nesting levels.")
+            : item;
     }
 }

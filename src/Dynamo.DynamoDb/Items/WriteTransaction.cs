@@ -76,10 +76,18 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         };
         return await call.Node.Execute(commit).ConfigureAwait(false) switch
         {
-            Committed => new Attempt.Applied(changes),
+            Committed => await OnCommitted(changes).ConfigureAwait(false),
             Canceled canceled => new Attempt.Lost(canceled, call.Time.GetElapsedTime(startedAt)),
             var failure => throw ApiException.From(failure),
         };
+    }
+
+    private async Task<Attempt> OnCommitted(ItemChange[] changes)
+    {
+        var corrections = Enumerable.Range(0, writes.Length).Where(i => !IsCheck(i))
+            .Select(i => Reindexing.AfterWrite(call, writes[i].Key, changes[i]));
+        await Task.WhenAll(corrections).ConfigureAwait(false);
+        return new Attempt.Applied(changes);
     }
 
     // A condition may have failed on the writes of another copy of this request. The token's key then shows that copy,

@@ -11,6 +11,9 @@ namespace Dynamo.DynamoDb;
 internal sealed partial class RequestReader
 {
     private const int Unlimited = int.MaxValue;
+
+    // The longest valid list of objects or strings has the 167 key attributes of a table with all its indexes.
+    private const int MaxListLength = 256;
     private static readonly JsonElement EmptyObject = JsonElement.Parse("{}");
     private readonly RequestReader _root;
     private readonly string _path;
@@ -100,14 +103,14 @@ internal sealed partial class RequestReader
 
     /// <summary>Returns the readers of a list of objects.</summary>
     public IReadOnlyList<RequestReader>? Structures(string name, int minCount = 0, int maxCount = Unlimited) =>
-        List(name, minCount, maxCount) is { } list ? NestedList(list, PathOf(name)) : null;
+        ShortList(name, minCount, maxCount) is { } list ? NestedList(list, PathOf(name)) : null;
 
     public IReadOnlyList<RequestReader> RequiredStructures(string name, int minCount = 0, int maxCount = Unlimited) =>
         Structures(name, minCount, maxCount) ?? Missing<RequestReader[]>(name, []);
 
     /// <summary>Returns a list of strings.</summary>
     public IReadOnlyList<string>? Strings(string name, int minCount = 0, int maxCount = Unlimited) =>
-        List(name, minCount, maxCount)?.EnumerateArray()
+        ShortList(name, minCount, maxCount)?.EnumerateArray()
             .Select(static item => Expect(item, JsonValueKind.String).GetString()!).ToArray();
 
     public IReadOnlyList<string> RequiredStrings(string name, int minCount = 0, int maxCount = Unlimited) =>
@@ -163,6 +166,14 @@ internal sealed partial class RequestReader
             JsonValueKind.False => $"FALSE_VALUE cannot be converted to {target}",
             _ => $"NULL_VALUE cannot be converted to {target}",
         });
+    }
+
+    // A body can hold millions of empty elements, whose readers would take hundreds of megabytes.
+    private JsonElement? ShortList(string name, int minCount, int maxCount)
+    {
+        var list = List(name, minCount, Math.Min(maxCount, MaxListLength));
+        if (list?.GetArrayLength() > MaxListLength) ThrowIfInvalid();
+        return list;
     }
 
     private JsonElement? Element(string name, JsonValueKind kind) =>

@@ -15,7 +15,7 @@ internal sealed class PageReader(
         && (selection.ExceedsProjectionOf(target) || target.Unprojected(expressions.Filter?.Attributes ?? []).Any());
 
     private int _evaluated, _matched;
-    private long _projectedBytes, _fetchedBytes;
+    private long _projectedBytes, _fetchedBytes, _readBytes;
 
     public ReadTarget Target => target;
 
@@ -27,10 +27,11 @@ internal sealed class PageReader(
         ? new IndexSource(call, target.Table, index, request.IsConsistent)
         : new TableSource(call, target.Table);
 
-    // Both limits apply before the filter. A long page of small items also ends once half of the call's time is up, so
-    // that it does not time out on every attempt. A short one never does: many clients ignore LastEvaluatedKey for it.
+    // Both limits apply before the filter. A page of many items, or of small index entries for large items, also ends
+    // when the call is late, so that it does not time out on every attempt. No other page does, because many clients
+    // ignore LastEvaluatedKey when they expect few items.
     private bool IsFull => _evaluated == request.Limit || _projectedBytes + _fetchedBytes >= MaxBytes
-        || (_evaluated >= MinItemsOfSlowPage && call.Remaining < call.Service.RequestTimeout / 2);
+        || ((_evaluated >= MinItemsOfSlowPage || _readBytes >= MaxBytes) && call.IsLate);
 
     /// <summary>Takes one page from the items, and writes it.</summary>
     public async Task Respond(IAsyncEnumerable<Item> items)
@@ -64,6 +65,7 @@ internal sealed class PageReader(
     {
         var projected = target.Project(item);
         _evaluated++;
+        _readBytes += item.Size;
         _projectedBytes += projected.Size;
         if (_fetchesFromTable)
         {

@@ -3,7 +3,13 @@ namespace Dynamo.DynamoDb;
 /// <summary>Reads a table's own items for one call: a Query as a range read, and a Scan partition by partition.</summary>
 internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSource
 {
+    // A page that takes this many requests has many items, or has met a long run of tombstones.
+    private const int MinRequestsOfSlowPage = 8;
+
     private long _count, _bytes;
+    private int _requests;
+
+    public Item? StoppedAt { get; private set; }
 
     public IAsyncEnumerable<Item> Query(KeySelection keys, bool isDescending, Item? exclusiveStart, int limit)
     {
@@ -12,8 +18,9 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
         var range = new SortRange(from, to is null ? default(ReadOnlyMemory<byte>?) : to, isDescending);
         if (exclusiveStart is not null) range = range.After(table.KeyOfItem(exclusiveStart).SortKey);
         var request = new RangeReadRequest(table.KeyOfPartition(keys.Partition[0]), range, limit);
-        return Decode(
-            Pages.Range(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }));
+        return Decode(Pages.Range(
+            call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining },
+            sortKey => IsSlowAfterRequest() && TryStopAt(keys.Partition[0].Bytes, sortKey)));
     }
 
     public IAsyncEnumerable<Item> Scan(Segment segment, Item? exclusiveStart, int limit)
@@ -30,8 +37,26 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
 
         if (first == end) return AsyncEnumerable.Empty<Item>();
         var request = new ScanRequest(table.Bucket, from, new PartitionId(end - 1), limit);
-        return Decode(
-            Pages.Scan(call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining }));
+        return Decode(Pages.Scan(
+            call.Node, request, next => next with { Limit = NextLimit(limit), Timeout = call.Remaining },
+            name => IsSlowAfterRequest() && TryStopAtName(name.Span)));
+    }
+
+    // Tombstones stay while a replica is down. A page that had to get past all of them could time out on every attempt.
+    private bool IsSlowAfterRequest() => ++_requests >= MinRequestsOfSlowPage && call.IsLate;
+
+    // The start of a ring partition has no name, and a partition key of the greatest length has been hashed.
+    private bool TryStopAtName(ReadOnlySpan<byte> name) =>
+        !name.IsEmpty && Key.TryIn(table.Bucket, name, out var key)
+        && key.PartitionKey.Length < SortedBucket.MaxPartitionKeyBytes
+        && TryStopAt(key.PartitionKey.ToArray(), key.SortKey.ToArray());
+
+    private bool TryStopAt(ReadOnlyMemory<byte> partitionKey, ReadOnlyMemory<byte> sortKey)
+    {
+        if (table.SortKey is not null && sortKey.IsEmpty) return false;
+        StoppedAt = Item.Of(table.Keys.Select((key, i) =>
+            KeyValuePair.Create(key.Name, AttributeValue.FromKeyBytes(key.Type, i == 0 ? partitionKey : sortKey))));
+        return true;
     }
 
     // A node's page ends a little before the caller's, because stored items are larger than DynamoDB counts them. The

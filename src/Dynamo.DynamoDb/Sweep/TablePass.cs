@@ -3,15 +3,12 @@ namespace Dynamo.DynamoDb;
 /// <summary>One pass over a table, which corrects the index terms of its items and counts them.</summary>
 /// <remarks>
 /// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted
-/// indexes, and correct writes that were encoded with an old definition but took effect behind the backfill.
+/// indexes, and correct the delayed writes that <see cref="Reindexing.AfterWrite"/> has not.
 /// </remarks>
 internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider time)
 {
     /// <summary>The task's name in its claim.</summary>
     public const string Name = "pass";
-
-    // A concurrent write normally has the right terms already, so a second conflict is rare.
-    private const int MaxAttempts = 8;
 
     // The pass after a backfill follows once all writes that were in flight have timed out.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(15), BusyInterval = TimeSpan.FromMinutes(1);
@@ -25,20 +22,6 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             if (state.NeedsBackfill(table) || state.IsDue(time.GetUtcNow()))
                 await Run(table, state, claim, cancel).ConfigureAwait(false);
         });
-
-    // Returns the value with the right terms, or null if it has them.
-    private static Value? Reindexed(TableDefinition table, Value value)
-    {
-        var stored = IndexedValue.TermsOf(value);
-        var terms = IndexTerms.Of(table, StoredItem.Decode(value));
-
-        // This node's definition may be outdated, so it must not remove the terms of an index that it does not know.
-        var newer = stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId);
-        terms.AddRange(newer.Take(IndexedValue.MaxTerms - terms.Count));
-        var isSame = terms.Count == stored.Count
-            && terms.Zip(stored).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second));
-        return isSame ? null : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
-    }
 
     private async Task Run(TableDefinition table, SweepState state, SweepClaim claim, CancellationToken cancel)
     {
@@ -88,21 +71,10 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     private async Task<ScanCursor?> SweepPage(TableDefinition table, PassProgress progress, CancellationToken cancel)
     {
         var page = await store.Scan(table.Bucket, progress.Next).ConfigureAwait(false);
-        await SweepStore.ForEach(page.Items, item => Reindex(table, item), cancel).ConfigureAwait(false);
+        await SweepStore.ForEach(page.Items, item => Reindexing.Correct(store, table, item), cancel)
+            .ConfigureAwait(false);
         foreach (var item in page.Items) progress.Counted.Add(table, StoredItem.Of(item.Found).Item);
         return page.Next;
-    }
-
-    // The write replaces only the version that was read, so it never undoes a client's write or revives a deleted item.
-    private async Task Reindex(TableDefinition table, KeyedValue item)
-    {
-        var found = item.Found;
-        for (var attempt = 0; found is not null && Reindexed(table, found.Siblings[0].Value!) is { } value; attempt++)
-        {
-            if (attempt == MaxAttempts) throw ApiException.Unavailable($"{item.Key} changes too often to be indexed.");
-            if (await store.CompareAndSet(item.Key, found.Context, value).ConfigureAwait(false) is not null) return;
-            found = await store.Read(item.Key).ConfigureAwait(false);
-        }
     }
 
     private async Task<TableDefinition?> Reread(TableDefinition table) =>

@@ -17,13 +17,16 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
 
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
+    // The latest read of each table that is still in flight.
+    private readonly ConcurrentDictionary<string, PendingRead> _pending = new(StringComparer.Ordinal);
+
     /// <summary>Returns a recent definition of a table, or null if it does not exist or is being deleted.</summary>
     public ValueTask<TableDefinition?> Get(string name)
     {
         var now = clock.GetTimestamp();
         if (!_entries.TryGetValue(name, out var entry)
             || clock.GetElapsedTime(entry.ReadAt, now) >= Catalog.CacheLifetime)
-            return new(Reload(name));
+            return new(JoinOrReload(name, now));
         if (clock.GetElapsedTime(entry.ReadAt, now) >= RefreshAge && entry.TryBeginRefresh()) _ = Refresh(name);
         return new(entry.Table);
     }
@@ -32,7 +35,7 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
     public async Task<TableDefinition?> Reload(string name)
     {
         var readAt = clock.GetTimestamp();
-        if (await read(name).ConfigureAwait(false) is not { IsDeleting: false } table)
+        if (await ReadShared(name, readAt).ConfigureAwait(false) is not { IsDeleting: false } table)
         {
             Remove(name);
             return null;
@@ -44,13 +47,41 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
     }
 
     /// <summary>Drops a definition, so that the next call reads it.</summary>
-    public void Remove(string name) => _entries.TryRemove(name, out _);
+    public void Remove(string name)
+    {
+        _entries.TryRemove(name, out _);
+        _pending.TryRemove(name, out _);
+    }
 
     /// <summary>Drops the expired definitions, such as those of tables that were deleted through other nodes.</summary>
     public void RemoveExpired()
     {
         foreach (var pair in _entries)
             if (clock.GetElapsedTime(pair.Value.ReadAt) >= Catalog.CacheLifetime) _entries.TryRemove(pair);
+    }
+
+    // Once reads take longer than the refresh allows, a read for each call would overload the catalog's one partition.
+    // A recent read in flight is as good as a cached one, so it too cannot show that a table is absent.
+    private async Task<TableDefinition?> JoinOrReload(string name, long now)
+    {
+        if (_pending.TryGetValue(name, out var pending) && !pending.Response.IsCompleted
+            && clock.GetElapsedTime(pending.ReadAt, now) < Catalog.CacheLifetime
+            && await pending.Response.ConfigureAwait(false) is { IsDeleting: false } table) return table;
+        return await Reload(name).ConfigureAwait(false);
+    }
+
+    private async Task<TableDefinition?> ReadShared(string name, long readAt)
+    {
+        var pending = new PendingRead(read(name), readAt);
+        _pending[name] = pending;
+        try
+        {
+            return await pending.Response.ConfigureAwait(false);
+        }
+        finally
+        {
+            _pending.TryRemove(KeyValuePair.Create(name, pending));
+        }
     }
 
     private async Task Refresh(string name)
@@ -64,6 +95,8 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
             // The entry expires, and the next call then reports the failure of its own read.
         }
     }
+
+    private sealed record PendingRead(Task<TableDefinition?> Response, long ReadAt);
 
     private sealed class Entry(TableDefinition table, long readAt)
     {

@@ -58,25 +58,6 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
         }
     }
 
-    /// <summary>Gets the number of nesting levels, which is 1 for a scalar, a set and an empty list or map.</summary>
-    public int Levels
-    {
-        get
-        {
-            var below = 0;
-            if (type == AttributeType.L)
-            {
-                foreach (var element in Elements) below = Math.Max(below, element.Levels);
-            }
-            else if (type == AttributeType.M)
-            {
-                foreach (var entry in Entries) below = Math.Max(below, entry.Value.Levels);
-            }
-
-            return 1 + below;
-        }
-    }
-
     public static bool operator ==(AttributeValue left, AttributeValue right) => left.Equals(right);
 
     public static bool operator !=(AttributeValue left, AttributeValue right) => !left.Equals(right);
@@ -146,6 +127,32 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
         }
 
         return null;
+    }
+
+    /// <summary>Returns whether the value has more levels than a limit, and recurses no deeper than that.</summary>
+    /// <remarks>A scalar, a set and an empty list or map have one level.</remarks>
+    /// <exception cref="InvalidDataException">The stored bytes are corrupt.</exception>
+    public bool IsDeeperThan(int levels)
+    {
+        if (levels < 1) return true;
+        if (type == AttributeType.L)
+        {
+            foreach (var element in Elements)
+                if (element.IsDeeperThan(levels - 1)) return true;
+        }
+        else if (type.ElementType() is { } elementType)
+        {
+            // Otherwise sets could nest without being counted.
+            foreach (var element in Elements)
+                if (element.Type != elementType) throw ValueEncoding.Corrupt();
+        }
+        else if (type == AttributeType.M)
+        {
+            foreach (var entry in Entries)
+                if (entry.Value.IsDeeperThan(levels - 1)) return true;
+        }
+
+        return false;
     }
 
     public bool Equals(AttributeValue other) => type == other.Type && bytes.Span.SequenceEqual(other.Bytes.Span);

@@ -137,6 +137,18 @@ public sealed class RequestExpressionsTests
             Rejection(() => Request(Write, $"{Remove}'ExpressionAttributeValues':{{':a':{{'S':'{large}'}}}}")));
     }
 
+    [Fact]
+    public void An_error_does_not_repeat_a_long_name_in_full_for_each_step_of_a_path()
+    {
+        var path = string.Join('.', Enumerable.Repeat("#a", 30));
+        var names = $"'ExpressionAttributeNames':{{'#a':'{new string('x', 60_000)}'}}";
+
+        var message = Rejection(() => Request(Scan, $"'ProjectionExpression':'{path},{path}',{names}"));
+
+        Assert.InRange(message.Length, 100, 20_000);
+        Assert.Contains("Two document paths overlap", message, StringComparison.Ordinal);
+    }
+
     private static RequestExpressions Request(ExpressionKinds kinds, string members) =>
         RequestExpressions.Read(Json($"{{{members}}}"), kinds);
 

@@ -74,6 +74,29 @@ public sealed class BatchOperationTests : ItemTableTest
     }
 
     [Fact]
+    public async Task A_batch_that_has_written_an_item_does_not_end_with_a_validation_error()
+    {
+        var node = new InterceptedNode(Cluster);
+        node.Once(IsWriteOfB, static _ => Task.FromResult<Outcome>(new TooLarge("Above max-value-bytes.")));
+
+        var response = await node.Call(BatchOperations.BatchWriteItem, Batch($"[{PutA},{PutB}]"));
+
+        Assert.Equal(1, response.GetProperty("UnprocessedItems").GetProperty(Table).GetArrayLength());
+        Assert.Equal("1", await ReadN("a"));
+    }
+
+    [Fact]
+    public async Task A_batch_with_more_tables_than_items_is_rejected_before_they_are_read()
+    {
+        var tables = string.Join(',', Enumerable.Range(0, 101).Select(static i => $"'table{i}':{{}}"));
+
+        var error = await new InterceptedNode(Cluster)
+            .Fail(BatchOperations.BatchGetItem, $"{{'RequestItems':{{{tables}}}}}");
+
+        Assert.Equal("Too many items requested for the BatchGetItem call", error.Message);
+    }
+
+    [Fact]
     public async Task Keys_beyond_16_MB_are_returned_as_a_request_for_the_rest()
     {
         await Db.PutItemAsync(Table, RowOfSize("large", 409_600));

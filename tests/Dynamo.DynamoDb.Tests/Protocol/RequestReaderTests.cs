@@ -43,12 +43,22 @@ public sealed class RequestReaderTests
     [Fact]
     public void An_error_message_stays_small_however_large_the_request_is()
     {
-        var entries = Enumerable.Repeat($$"""{"Name":"{{new string('x', 5000)}}"}""", 500);
+        var entries = Enumerable.Repeat($$"""{"Name":"{{new string('x', 5000)}}"}""", 200);
         var request = Reader($$"""{"List":[{{string.Join(',', entries)}}]}""");
 
         foreach (var entry in request.RequiredStructures("List", maxCount: 1)) entry.Name("Name");
 
         Assert.InRange(Assert.Throws<ApiException>(request.ThrowIfInvalid).Message.Length, 1000, 500_000);
+    }
+
+    [Fact]
+    public void A_list_that_no_operation_accepts_is_rejected_before_its_elements_are_read()
+    {
+        var json = $$"""{"List":[{{string.Join(',', Enumerable.Repeat("1", 257))}}]}""";
+        const string Error = $"at 'list' {Failed} have length less than or equal to 256";
+
+        Assert.EndsWith(Error, Literals.Rejection(() => Reader(json).Structures("List")));
+        Assert.EndsWith(Error, Literals.Rejection(() => Reader(json).Strings("List")));
     }
 
     private static RequestReader Reader(string json) => new(JsonElement.Parse(json));

@@ -43,6 +43,31 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_behind_a_backfill_is_indexed_before_it_is_acknowledged(bool isTransaction)
+    {
+        var service = new DynamoDbService(_intercepted.Node, TimeProvider.System, NullLogger.Instance, DefaultLimit);
+        BeforeFirst(request => request is CommitRequest || IsWriteOf(request, "late"), async () =>
+        {
+            await AddIndex();
+            await Pass();
+
+            // This drops the cached definition, which a real backfill would have outlasted.
+            await service.Catalog.Update(_table.Name, static table => table);
+        });
+        var put = $"{{'TableName':'{_table.Name}','Item':{Literals.JsonOf(ItemOf("late", "red"))}}}";
+        var request = Literals.Json(isTransaction ? $"{{'TransactItems':[{{'Put':{put}}}]}}" : put);
+        await using var response = new Utf8JsonWriter(Stream.Null);
+        var call = new ApiCall(service, new RequestReader(request), response);
+
+        await (isTransaction ? TransactionOperations.TransactWriteItems(call) : ItemOperations.PutItem(call));
+
+        Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+        Assert.Equal(["late"], await Indexed(_table.Indexes[0]));
+    }
+
     [Fact]
     public async Task A_pass_with_an_outdated_definition_keeps_the_terms_of_a_newer_index_and_does_not_activate_it()
     {

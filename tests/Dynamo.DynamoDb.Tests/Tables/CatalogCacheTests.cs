@@ -69,11 +69,44 @@ public sealed class CatalogCacheTests
     {
         var late = _cache.Get("orders");
         _time.Advance(TimeSpan.FromMilliseconds(1));
-        await GetWhileStored(Second);
+        var newer = _cache.Reload("orders");
+        _reads[1].SetResult(Second);
+        await newer;
         _reads[0].SetResult(First);
         await late;
 
         Assert.Same(Second, await _cache.Get("orders"));
+    }
+
+    [Fact]
+    public async Task Calls_share_a_read_in_flight_until_it_is_one_lifetime_old()
+    {
+        var first = _cache.Get("orders").AsTask();
+        _time.Advance(Catalog.CacheLifetime * 0.75);
+        var joined = _cache.Get("orders").AsTask();
+        _time.Advance(Catalog.CacheLifetime * 0.25);
+        var later = _cache.Get("orders").AsTask();
+
+        Assert.Equal(2, _reads.Count);
+        _reads[0].SetResult(First);
+        _reads[1].SetResult(Second);
+        Assert.Same(First, await first);
+        Assert.Same(First, await joined);
+        Assert.Same(Second, await later);
+    }
+
+    [Fact]
+    public async Task A_call_does_not_accept_the_absence_of_a_table_from_an_earlier_read()
+    {
+        var absent = new TaskCompletionSource<TableDefinition?>();
+        var reads = new Queue<Task<TableDefinition?>>([absent.Task, Task.FromResult<TableDefinition?>(First)]);
+        var cache = new CatalogCache(_time, _ => reads.Dequeue());
+        var beforeCreation = cache.Get("orders");
+        var afterCreation = cache.Get("orders");
+        absent.SetResult(null);
+
+        Assert.Null(await beforeCreation);
+        Assert.Same(First, await afterCreation);
     }
 
     private ValueTask<TableDefinition?> GetWhileStored(TableDefinition? stored)

@@ -90,7 +90,7 @@ public sealed class AttributeValueTests
     [Fact]
     public void An_attribute_has_at_most_32_levels()
     {
-        Assert.Equal(32, ItemOf($"{{'a':{NestedLists(32)}}}")["a"]?.Levels);
+        Assert.Equal($"{{'a':{NestedLists(32)}}}", JsonOf(ItemOf($"{{'a':{NestedLists(32)}}}")));
         var message = Rejection(() => ItemOf($"{{'a':{NestedLists(33)}}}"));
         Assert.StartsWith("Nesting Levels have exceeded supported limits", message, StringComparison.Ordinal);
     }
@@ -102,6 +102,24 @@ public sealed class AttributeValueTests
     [InlineData("01610203038201")]
     public void Corrupt_stored_bytes_are_detected(string hex) =>
         Assert.Throws<InvalidDataException>(() => JsonOf(Item.FromBytes(Convert.FromHexString(hex))));
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_stored_item_that_nests_too_deeply_is_rejected_before_it_is_traversed(bool isList)
+    {
+        Assert.Equal(Nested(32), Decoded(Nested(32)));
+        Assert.Throws<InvalidDataException>(() => Decoded(Nested(33)));
+        var setOfDocuments = AttributeValue.SetOf(AttributeType.SS, [Nested(33).Map]);
+        Assert.Throws<InvalidDataException>(() => Decoded(Item.Empty.With("a", setOfDocuments)));
+
+        static Item Decoded(Item item) =>
+            StoredItem.Decode(StoredItem.Encode(new("orders", "1", new("a", AttributeType.S), null), item));
+
+        Item Nested(int levels) => Item.Empty.With("a", Enumerable.Range(1, levels - 1).Aggregate(
+            AttributeValue.Null,
+            (value, _) => isList ? AttributeValue.ListOf([value]) : Item.Empty.With("a", value).Map));
+    }
 
     [Fact]
     public void Attributes_can_be_selected_and_replaced()
