@@ -36,6 +36,7 @@ internal sealed class BenchCommand : RootCommand
           ./build.sh bench --only latency,kill,idle --out FILE
           ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
           ./build.sh bench --only peers --stores dynamo,etcd --rows mixed,reads
+          ./build.sh bench --only peers --rounds 3 --turns 1 --seconds 8 --chart peers.svg
           sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
@@ -71,6 +72,12 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<bool> _json = new("--json") { Description = "Print the report as JSON." };
     private readonly Option<string?> _out = new("--out") { Description = "Write the JSON report to this file.", HelpName = "FILE" };
+    private readonly Option<string?> _chart = new("--chart")
+    {
+        Description = "Write an SVG chart of the throughput in the peers scenario to this file.",
+        HelpName = "FILE",
+    };
+
     private readonly Option<string?> _data = new("--data")
     {
         Description = "A directory on the disk to measure. Default: artifacts/bench.",
@@ -130,7 +137,7 @@ internal sealed class BenchCommand : RootCommand
     {
         Option[] options =
         [
-            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _data, _beside,
+            _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
             _workloads, _engine, _nodes, _stores, _rows, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
@@ -149,6 +156,29 @@ internal sealed class BenchCommand : RootCommand
             error = $"There is no scenario named {unknown}; --help lists all.";
         else if (names.Length == 0) error = "--only requires at least one scenario.";
         return [.. Scenario.All.Where(s => names.Any(s.Matches))];
+    }
+
+    /// <summary>Returns a usage error if the run could not write its chart, or else null.</summary>
+    internal static string? CheckChart(string? file, IReadOnlyList<Scenario> scenarios, PeersOptions peers)
+    {
+        if (file is null) return null;
+        if (!scenarios.Any(static s => s.Name == "peers") || !peers.Rows.Intersect(PeersChart.Rows).Any())
+            return $"--chart requires --only peers, with one of the rows {string.Join(", ", PeersChart.Rows)}.";
+        return file.Length > 0 && !Directory.Exists(file) && Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(file)))
+            ? null
+            : $"--chart is '{file}'; it must be a file in an existing directory.";
+    }
+
+    private static async Task<bool> TryWriteChart(BenchReport report, string file)
+    {
+        if (PeersChart.Draw(report) is not { } svg)
+        {
+            await Console.Error.WriteLineAsync($"{file} was not written, because no store of the chart was measured.");
+            return false;
+        }
+
+        await File.WriteAllTextAsync(file, svg);
+        return true;
     }
 
     private static string? CheckOtherBuilds(string[] builds, IReadOnlyList<Scenario> scenarios)
@@ -188,7 +218,8 @@ internal sealed class BenchCommand : RootCommand
         error ??= CheckOtherBuilds(otherBuilds, scenarios);
         var peers = PeersOptions.Parse(parse.GetValue(_stores), parse.GetValue(_rows), parse.GetValue(_keys));
         var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
-        error ??= peers.Validate() ?? workloadError;
+        var chart = parse.GetValue(_chart);
+        error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -228,6 +259,7 @@ internal sealed class BenchCommand : RootCommand
             await File.WriteAllTextAsync(parse.GetValue(_out) ?? Path.Combine(folder, "report.json"), report.ToJson(), CancellationToken.None);
             var lines = isJson ? [report.ToJson()] : report.Describe().Concat(PeersTable.Describe(report, otherBuilds));
             foreach (var line in lines) Console.WriteLine(line);
+            if (chart is not null && !await TryWriteChart(report, chart)) return Failed;
             return report.Failures.Count == 0 ? Success : Failed;
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)

@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
 using Dynamo.Bench.Scenarios;
@@ -5,7 +6,7 @@ using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Tests;
 
-/// <summary>Tests the options, the byte counter and the table of the peers scenario.</summary>
+/// <summary>Tests the options, the byte counter, the table and the chart of the peers scenario.</summary>
 public sealed class PeersTests
 {
     [Fact]
@@ -56,6 +57,8 @@ public sealed class PeersTests
         Sample[] samples =
         [
             Mixed("dynamo", 5000, 30), Mixed("tls", 4000, 40), Mixed("beside1", 5000, 80), Mixed("etcd", 2000, 20),
+            Rate("puts", "dynamo", 900).With((Sample.NodesMicroseconds, 310)), Rate("puts", "valkey", 1000),
+            Rate("gets", "dynamo", 2000), Rate("gets-r1", "dynamo", 8000), Rate("gets", "valkey", 10_000),
             Written("insert", 3), Written("insert", 30), Written("insert", 4),
             Written("single", 17).With((WriteMeter.DeferredKilobytesPerPut, 5)),
         ];
@@ -64,14 +67,19 @@ public sealed class PeersTests
         Assert.Equal(
             [
                 "",
-                "Medians of all turns dynamo tls etcd beside1 Target",
-                "Half reads, half writes (ops/s) 5000 4000 2000 5000 2.5 times etcd: met",
-                "Its p99 (ms) 30.0 40.0 20.0 80.0 below etcd: missed",
+                "Medians of all turns dynamo tls etcd valkey beside1 Target",
+                "Half reads, half writes (ops/s) 5000 4000 2000 5000 ratio to etcd >= 2.5: met; "
+                    + "ratio to valkey >= 1: not measured",
+                "p99 (ms) 30.0 40.0 20.0 80.0 ratio to etcd < 1: missed",
+                "Overwrites (ops/s) 900 1000 ratio to valkey >= 1: missed",
+                "server CPU per request (us) 310",
+                "Reads, with R=2 (ops/s) 2000 10000",
+                "Reads, with R=1 (ops/s) 8000 ratio to valkey >= 0.8: met",
                 "KB per replica for an insert 4.0 below 8: met",
                 "KB per replica for an overwrite below 8: not measured",
                 "The same with a single writer 17.0 below 16: missed",
                 "of which after the load 5.0",
-                "Reads of 1 MB, 8 in flight (ops/s) at least mongodb: not measured",
+                "Reads of 1 MB, 8 in flight (ops/s) ratio to mongodb >= 1: not measured",
                 "Mixed ops/s of tls, relative to this column 0.80 0.80 0.85 of beside1: missed",
                 "beside1: old.dll",
             ],
@@ -88,4 +96,43 @@ public sealed class PeersTests
     [Fact]
     public void A_report_of_other_scenarios_has_no_table() => Assert.Empty(
         PeersTable.Describe(BenchReport.Of([[new Sample("durable 64", (Sample.OpsPerSecond, 1))]], [], [], []), []));
+
+    [Fact]
+    public void The_chart_has_a_bar_for_each_measured_median_and_a_scale_for_each_workload()
+    {
+        Sample[] samples =
+        [
+            Rate("mixed", "dynamo", 1), Rate("mixed", "dynamo", 5000), Rate("mixed", "dynamo", 9000),
+            Rate("mixed", "etcd", 2500), Rate("mixed", "tls", 4000),
+            Rate("gets", "dynamo", 10_000), Rate("gets-r1", "dynamo", 20_000), Rate("gets", "valkey", 40_000),
+        ];
+
+        var chart = XElement.Parse(PeersChart.Draw(BenchReport.Of([samples], [], [], []))!).Elements().ToList();
+
+        Assert.Equal(
+            [
+                "Half reads, half writes", "Dynamo.Akka", "5,000", "etcd", "2,500",
+                "Reads", "Dynamo.Akka, R=1", "20,000", "Dynamo.Akka, R=2", "10,000", "Valkey", "40,000",
+            ],
+            chart.Where(static e => e.Name.LocalName == "text").Skip(1).Select(static e => e.Value));
+        var bars = chart.Where(static e => e.Name.LocalName == "rect").Skip(1)
+            .Select(static e => (double)e.Attribute("width")!).ToList();
+        Assert.Equal([1, 0.5, 0.5, 0.25, 1], bars.Select(width => width / bars[0]));
+    }
+
+    [Fact]
+    public void A_report_without_throughput_rows_has_no_chart() =>
+        Assert.Null(PeersChart.Draw(BenchReport.Of([[Rate("reads", "dynamo", 1)]], [], [], [])));
+
+    [Theory]
+    [InlineData("peers.svg", "peers", null, null)]
+    [InlineData("peers.svg", "durable", null, "--chart requires --only peers, with one of the rows mixed, puts, gets.")]
+    [InlineData("peers.svg", "peers", "insert", "--chart requires --only peers, with one of the rows mixed, puts, gets.")]
+    [InlineData("absent/a.svg", "peers", null, "--chart is 'absent/a.svg'; it must be a file in an existing directory.")]
+    public void A_chart_that_cannot_be_written_is_rejected_before_the_run(
+        string file, string only, string? rows, string? error) => Assert.Equal(
+        error, BenchCommand.CheckChart(file, BenchCommand.Choose(only, out _), PeersOptions.Parse(null, rows, null)));
+
+    private static Sample Rate(string row, string store, double ops) =>
+        new(PeersScenario.SampleName(row, store), (Sample.OpsPerSecond, ops));
 }

@@ -3,17 +3,25 @@ using Dynamo.Core;
 
 namespace Dynamo.Actors.Benchmarks.Peers;
 
-/// <summary>A bucket without siblings, accessed through <see cref="DynamoClient"/> with the default quorums.</summary>
+/// <summary>A bucket without siblings, accessed through <see cref="DynamoClient"/>.</summary>
+/// <remarks>It uses the default quorums, unless a load sets <c>--r</c>.</remarks>
 internal sealed class DynamoDriver(string[] contacts, string bucket, DynamoClientTls? tls) : IStoreDriver
 {
     private readonly ConnectedClient _connected = new(contacts, tls);
+    private GetOptions? _getOptions;
+
+    public Task Prepare(Arguments options)
+    {
+        _getOptions = options.Has("--r") ? new GetOptions { R = QuorumSize.Of((int)options.Number("--r")) } : null;
+        return Task.CompletedTask;
+    }
 
     public async Task Put(int worker, string key, byte[] value) =>
         Check((await _connected.Client.Put(bucket, key, value)).Outcome);
 
     public async Task<int> Get(int worker, string key)
     {
-        var read = await _connected.Client.Get(bucket, key);
+        var read = await _connected.Client.Get(bucket, key, _getOptions);
         Check(read.Outcome);
         return read.Siblings is [{ Value: { } value }] ? value.Body.Length : 0;
     }

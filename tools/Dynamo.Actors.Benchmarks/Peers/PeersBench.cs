@@ -13,6 +13,7 @@ internal sealed class PeersBench(IStoreDriver store) : IAsyncDisposable
                 | --mongodb HOST:PORT,... --replica-set NAME | --valkey HOST:PORT); its loads take
                 [--count N: stop after N operations] [--insert true: put new keys] [--retry true: repeat failed puts]
                 [--checkpoint true: force one afterwards] [--trickle true: then put once a second] [--to leader|all]
+                [--r N: the read quorum of Dynamo.Akka]
         """;
 
     private static readonly TimeSpan TrickleInterval = TimeSpan.FromSeconds(1);

@@ -41,6 +41,10 @@ internal sealed record BenchReport(
             [.. limits.Select(l => l.Report(rounds)).OfType<LimitReport>()], [.. failures, .. wrong]);
     }
 
+    /// <summary>Returns the median of a sample's figure, or null if it was not measured.</summary>
+    public double? MedianOf(string sample, string figure) =>
+        Summary.TryGetValue(sample, out var figures) && figures.TryGetValue(figure, out var spread) ? spread.Median : null;
+
     public string ToJson() => JsonSerializer.Serialize(this, Format);
 
     /// <summary>Formats the report as lines of text.</summary>
@@ -57,8 +61,8 @@ internal sealed record BenchReport(
         }
 
         foreach (var (name, figures) in Summary.Where(static s => !s.Value.ContainsKey(Sample.OpsPerSecond)))
-        foreach (var (figure, spread) in figures.Where(f => Limits.All(l => (l.Of, l.Figure) != (name, f.Key))))
-            yield return Text($"{name}, {figure}: {spread.Median:0.000} (min {spread.Min:0.000}, max {spread.Max:0.000})");
+            foreach (var (figure, spread) in figures.Where(f => Limits.All(l => (l.Of, l.Figure) != (name, f.Key))))
+                yield return Text($"{name}, {figure}: {spread.Median:0.000} (min {spread.Min:0.000}, max {spread.Max:0.000})");
         if (Comparisons.Count > 0) yield return "";
         foreach (var c in Comparisons)
         {

@@ -6,12 +6,17 @@ internal sealed record PeersOptions
     /// <summary>The names of the stores. <see cref="Tls"/> is this build with TLS.</summary>
     public const string Ours = "dynamo", Tls = "tls", Etcd = "etcd", Mongo = "mongodb", Valkey = "valkey";
 
-    /// <summary>The names of the rows.</summary>
-    public const string Mixed = "mixed", Reads = "reads", Insert = "insert", Overwrite = "overwrite",
-        SingleWriter = "single";
+    /// <summary>The rows that measure throughput. <see cref="Reads"/> is the one with large values.</summary>
+    public const string Mixed = "mixed", Puts = "puts", Gets = "gets", Reads = "reads";
+
+    /// <summary>Dynamo.Akka's gets with R=1, which are measured as part of <see cref="Gets"/>.</summary>
+    public const string GetsOfOne = "gets-r1";
+
+    /// <summary>The rows that count the bytes written to disk.</summary>
+    public const string Insert = "insert", Overwrite = "overwrite", SingleWriter = "single";
 
     public static readonly IReadOnlyList<string> AllStores = [Ours, Tls, Etcd, Mongo, Valkey];
-    public static readonly IReadOnlyList<string> AllRows = [Mixed, Reads, Insert, Overwrite, SingleWriter];
+    public static readonly IReadOnlyList<string> AllRows = [Mixed, Puts, Gets, Reads, Insert, Overwrite, SingleWriter];
 
     /// <summary>The selected stores. Builds given with --beside are always measured.</summary>
     public IReadOnlyList<string> Stores { get; init; } = AllStores;

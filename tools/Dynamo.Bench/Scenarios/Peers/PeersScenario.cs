@@ -43,7 +43,8 @@ internal static class PeersScenario
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         var (rows, keys) = (env.Peers.Rows, env.Peers.Keys ?? DefaultKeys);
-        var mixed = $"{SmallValues} --keys {keys} --mix a --in-flight 64";
+        var small = $"{SmallValues} --keys {keys} --in-flight 64";
+        var mixed = $"{small} --mix a";
         List<PeerStore> stores = [];
         try
         {
@@ -60,8 +61,21 @@ internal static class PeersScenario
             }
 
             if (rows.Contains(Mixed))
-                await foreach (var sample in Alternate(env, stores, Mixed, mixed, cancel)) yield return sample;
+                await foreach (var sample in Alternate(env, Loads(stores, Mixed, mixed), cancel)) yield return sample;
             if (stores.Find(static s => s.Name == Tls) is { } tls) await Stop(stores, tls);
+            if (rows.Contains(Puts))
+            {
+                var puts = Loads(stores, Puts, $"{small} --mix put");
+                await foreach (var sample in WarmUpAndAlternate(env, puts, cancel)) yield return sample;
+            }
+
+            if (rows.Contains(Gets))
+            {
+                var gets = Loads(stores, Gets, $"{small} --mix get");
+                gets.AddRange(Loads(stores.Where(static s => s.IsDynamo), GetsOfOne, $"{small} --mix get --r 1"));
+                await foreach (var sample in WarmUpAndAlternate(env, gets, cancel)) yield return sample;
+            }
+
             if (rows.Contains(Reads))
                 await foreach (var sample in ReadLargeValues(env, stores, cancel)) yield return sample;
             await foreach (var sample in CountBytes(env, stores, keys, cancel)) yield return sample;
@@ -89,15 +103,27 @@ internal static class PeersScenario
     private static string WithoutSpillover(PeerStore store, string options) =>
         $"{options} {(store.IsDynamo ? "--trickle" : "--checkpoint")} true";
 
-    private static async IAsyncEnumerable<Sample> Alternate(
-        BenchEnvironment env, List<PeerStore> stores, string row, string options,
-        [EnumeratorCancellation] CancellationToken cancel)
+    private static List<StoreLoad> Loads(IEnumerable<PeerStore> stores, string row, string options) =>
+        [.. stores.Select(store => new StoreLoad(store, row, WithoutSpillover(store, options)))];
+
+    // The warm-up is short, because the mixed load has already run most of the code.
+    private static async IAsyncEnumerable<Sample> WarmUpAndAlternate(
+        BenchEnvironment env, List<StoreLoad> loads, [EnumeratorCancellation] CancellationToken cancel)
     {
+        foreach (var load in loads)
+            await load.Store.WarmUp(load.Options, TimeSpan.FromSeconds(env.WarmUp) / 10, cancel);
+        await foreach (var sample in Alternate(env, loads, cancel)) yield return sample;
+    }
+
+    private static async IAsyncEnumerable<Sample> Alternate(
+        BenchEnvironment env, List<StoreLoad> loads, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var stores = loads.Select(static load => load.Store).Distinct().ToList();
         foreach (var store in stores) await store.Servers.WhenIdle(cancel);
-        foreach (var store in Rotation.Of(stores, env.Turns))
+        foreach (var (store, row, options) in Rotation.Of(loads, env.Turns))
         {
             var (began, before) = (Stopwatch.GetTimestamp(), CpuOfOthers(store));
-            var sample = await store.Measure(SampleName(row, store.Name), WithoutSpillover(store, options), cancel);
+            var sample = await store.Measure(SampleName(row, store.Name), options, cancel);
             var cores = (CpuOfOthers(store) - before) / Stopwatch.GetElapsedTime(began);
             yield return sample.With((OtherStoresCores, cores));
             if (stores.Count > 1) await store.Servers.WhenIdle(cancel);
@@ -110,14 +136,9 @@ internal static class PeersScenario
     private static async IAsyncEnumerable<Sample> ReadLargeValues(
         BenchEnvironment env, List<PeerStore> stores, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var reads = $"{LargeValues} --keys {LargeKeys} --mix get";
-        foreach (var store in stores)
-        {
-            await store.Fill(LargeKeys, LargeValues, cancel);
-            await store.WarmUp(WithoutSpillover(store, reads), TimeSpan.FromSeconds(env.WarmUp) / 10, cancel);
-        }
-
-        await foreach (var sample in Alternate(env, stores, Reads, reads, cancel)) yield return sample;
+        foreach (var store in stores) await store.Fill(LargeKeys, LargeValues, cancel);
+        var reads = Loads(stores, Reads, $"{LargeValues} --keys {LargeKeys} --mix get");
+        await foreach (var sample in WarmUpAndAlternate(env, reads, cancel)) yield return sample;
     }
 
     private static async IAsyncEnumerable<Sample> CountBytes(
@@ -145,4 +166,6 @@ internal static class PeersScenario
         stores.Remove(store);
         return store.DisposeAsync();
     }
+
+    private sealed record StoreLoad(PeerStore Store, string Row, string Options);
 }

@@ -9,15 +9,30 @@ namespace Dynamo.Bench.Scenarios.Peers;
 internal static class PeersTable
 {
     private const int TitleWidth = 44, ColumnWidth = 9;
+    private const string CpuTitle = "  server CPU per request (us)";
 
     private static readonly Line[] Lines =
     [
-        new("Half reads, half writes (ops/s)", Mixed, Sample.OpsPerSecond, "0", "2.5 times etcd"),
-        new("Its p99 (ms)", Mixed, Sample.AllP99, "0.0", "below etcd"),
-        new("KB per replica for an insert", Insert, WriteMeter.KilobytesPerPut, "0.0", "below 8"),
-        new("KB per replica for an overwrite", Overwrite, WriteMeter.KilobytesPerPut, "0.0", "below 8"),
-        new("The same with a single writer", SingleWriter, WriteMeter.KilobytesPerPut, "0.0", "below 16"),
-        new("Reads of 1 MB, 8 in flight (ops/s)", Reads, Sample.OpsPerSecond, "0", "at least mongodb"),
+        new("Half reads, half writes (ops/s)", Mixed, Sample.OpsPerSecond, "0"),
+        new("  p99 (ms)", Mixed, Sample.AllP99, "0.0"),
+        new(CpuTitle, Mixed, Sample.NodesMicroseconds, "0"),
+        new("Overwrites (ops/s)", Puts, Sample.OpsPerSecond, "0"),
+        new(CpuTitle, Puts, Sample.NodesMicroseconds, "0"),
+        new("Reads, with R=2 (ops/s)", Gets, Sample.OpsPerSecond, "0"),
+        new(CpuTitle, Gets, Sample.NodesMicroseconds, "0"),
+        new("Reads, with R=1 (ops/s)", GetsOfOne, Sample.OpsPerSecond, "0"),
+        new(CpuTitle, GetsOfOne, Sample.NodesMicroseconds, "0"),
+        new("KB per replica for an insert", Insert, WriteMeter.KilobytesPerPut, "0.0"),
+        new("KB per replica for an overwrite", Overwrite, WriteMeter.KilobytesPerPut, "0.0"),
+        new("The same with a single writer", SingleWriter, WriteMeter.KilobytesPerPut, "0.0"),
+        new("Reads of 1 MB, 8 in flight (ops/s)", Reads, Sample.OpsPerSecond, "0"),
+    ];
+
+    // Each is the minimum ratio of this build's throughput in a row to that of a peer.
+    private static readonly (string Row, string Peer, string PeerRow, double Ratio)[] ThroughputGoals =
+    [
+        (Mixed, Etcd, Mixed, 2.5), (Mixed, Valkey, Mixed, 1), (Puts, Valkey, Puts, 1), (GetsOfOne, Valkey, Gets, 0.8),
+        (Reads, Mongo, Reads, 1),
     ];
 
     /// <summary>The targets for bytes written.</summary>
@@ -31,16 +46,18 @@ internal static class PeersTable
     /// <summary>Returns the ratios to the other stores and to each --beside build, with their targets.</summary>
     public static IEnumerable<Comparison> Comparisons(int otherBuilds) =>
     [
-        Ratio(Mixed, Ours, Etcd, Sample.OpsPerSecond, Goal.AtLeast(2.5)),
+        .. ThroughputGoals.Select(static goal => new Comparison(
+            SampleName(goal.Row, Ours), SampleName(goal.PeerRow, goal.Peer), Sample.OpsPerSecond,
+            Goal.AtLeast(goal.Ratio))),
         Ratio(Mixed, Ours, Etcd, Sample.AllP99, Goal.Lower),
-        Ratio(Reads, Ours, Mongo, Sample.OpsPerSecond, Goal.AtLeast(1)),
+        Ratio(Gets, Ours, Valkey, Sample.OpsPerSecond),
         Ratio(Mixed, Tls, Ours, Sample.OpsPerSecond),
         .. Enumerable.Range(1, otherBuilds).Select(Beside).SelectMany(static build => (Comparison[])
         [
             Ratio(Mixed, Tls, build, Sample.OpsPerSecond, Goal.AtLeast(0.85)),
-            Ratio(Mixed, Ours, build, Sample.OpsPerSecond),
             Ratio(Mixed, Ours, build, Sample.AllP99),
-            Ratio(Reads, Ours, build, Sample.OpsPerSecond),
+            .. ((string[])[Mixed, Puts, Gets, GetsOfOne, Reads])
+                .Select(row => Ratio(row, Ours, build, Sample.OpsPerSecond)),
         ]),
     ];
 
@@ -55,8 +72,9 @@ internal static class PeersTable
         yield return Row("Medians of all turns", stores, "Target");
         foreach (var line in Lines)
         {
-            var cells = stores.Select(store => Format(Median(store, line), line.Format));
-            yield return Row(line.Title, cells, $"{line.Target}: {Verdict(IsMet(line))}");
+            var cells = stores.ConvertAll(store => Format(Median(store, line), line.Format));
+            if (line.Title == CpuTitle && cells.TrueForAll(static cell => cell.Length == 0)) continue;
+            yield return Row(line.Title, cells, string.Join("; ", Targets(report, line))).TrimEnd();
             var part = line with { Figure = WriteMeter.DeferredKilobytesPerPut };
             var deferred = stores.ConvertAll(store => Format(Median(store, part), part.Format));
             if (line.Figure == WriteMeter.KilobytesPerPut && deferred.Exists(static cell => cell.Length > 0))
@@ -72,15 +90,20 @@ internal static class PeersTable
 
         ComparisonReport? TlsRelativeTo(string store) => tls.Find(c => c.To == SampleName(Mixed, store));
 
-        double? Median(string store, Line line) =>
-            report.Summary.TryGetValue(SampleName(line.Row, store), out var figures)
-            && figures.TryGetValue(line.Figure, out var spread) ? spread.Median : null;
+        double? Median(string store, Line line) => report.MedianOf(SampleName(line.Row, store), line.Figure);
+    }
 
-        bool? IsMet(Line line)
+    // Describes each target of a line, with its verdict.
+    private static IEnumerable<string> Targets(BenchReport report, Line line)
+    {
+        var subject = (SampleName(line.Row, Ours), line.Figure);
+        foreach (var limit in Limits.Where(l => (l.Of, l.Figure) == subject))
+            yield return $"below {Format(limit.Below, "0")}: {Verdict(limit.Report(report.Rounds)?.IsMet)}";
+        foreach (var comparison in Comparisons(otherBuilds: 0).Where(c => (c.Of, c.Figure) == subject))
         {
-            var subject = (SampleName(line.Row, Ours), line.Figure);
-            return report.Limits.FirstOrDefault(l => (l.Of, l.Figure) == subject)?.IsMet
-                ?? report.Comparisons.FirstOrDefault(c => (c.Of, c.Figure) == subject && c.Goal is not null)?.IsMet;
+            if (comparison.Goal is not { } goal) continue;
+            var peer = comparison.To.Split(' ')[^1];
+            yield return $"ratio to {peer} {goal.Description}: {Verdict(comparison.Report(report.Rounds)?.IsMet)}";
         }
     }
 
@@ -100,5 +123,5 @@ internal static class PeersTable
         null => "not measured",
     };
 
-    private sealed record Line(string Title, string Row, string Figure, string Format, string Target);
+    private sealed record Line(string Title, string Row, string Figure, string Format);
 }
