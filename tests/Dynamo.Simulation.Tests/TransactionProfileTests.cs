@@ -56,6 +56,14 @@ public class TransactionProfileTests
         Runs.AssertClean(report);
     }
 
+    [Fact]
+    public void Late_accept_of_a_paused_voter_does_not_make_a_reaped_value_chosen() =>
+        Runs.AssertClean(Runs.Of(FaultProfile.Transactions, 1184));
+
+    [Fact]
+    public void A_history_in_which_most_writes_fail_is_checked() =>
+        Runs.AssertClean(Runs.Of(FaultProfile.Transactions, 925));
+
     private static List<TransactionCoverage> CleanRuns()
     {
         var reports = Enumerable.Range(1, Seeds).Select(static seed => Runs.Of(FaultProfile.Transactions, (ulong)seed)).ToList();

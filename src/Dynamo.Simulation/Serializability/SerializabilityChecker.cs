@@ -31,7 +31,7 @@ internal sealed class SerializabilityChecker
     {
         var checker = new SerializabilityChecker(history);
         return checker.CheckRanges() ?? checker.CheckReads() ?? checker.CheckRepetitions()
-            ?? new SerializationSearch(checker._keys).Run([.. checker.Steps(clockSkew)]) ?? checker.CheckVersions();
+            ?? SerializationSearch.Run(checker._keys, [.. checker.Steps(clockSkew)]) ?? checker.CheckVersions();
     }
 
     private static bool HasResults(MapOperation operation) => operation is { IsRead: true, Outcome: RegisterOutcome.Ok };

@@ -11,8 +11,11 @@ namespace Dynamo.Simulation.Serializability;
 /// forgotten once a value that it expects has been replaced.
 /// </remarks>
 /// <param name="keys">The names of the keys, by their index in the steps.</param>
-internal sealed class SerializationSearch(IReadOnlyList<string> keys)
+/// <param name="maxStates">The most states to visit for one response.</param>
+internal sealed class SerializationSearch(IReadOnlyList<string> keys, long maxStates)
 {
+    private const int FirstMaxStates = 16, StatesGrowth = 4;
+
     // The required steps in flight. A step's index is its bit in State.Taken, and null marks a free index.
     private readonly List<AtomicStep?> _inFlight = [];
 
@@ -22,9 +25,24 @@ internal sealed class SerializationSearch(IReadOnlyList<string> keys)
     // The values that have been written in every state. Once such a value is replaced, it never returns.
     private readonly HashSet<(int Key, long Value)> _written = [];
     private int _optionalBits;
+    private bool _hasDroppedStates;
 
     /// <summary>Returns a message for the first response that no order explains, or null if there is none.</summary>
-    public string? Run(IReadOnlyList<AtomicStep> steps)
+    /// <remarks>
+    /// Unknown outcomes allow exponentially many states, of which a valid history rarely needs more than a few. An
+    /// order that a limited search finds is valid, but its failure counts only if it has dropped no state.
+    /// </remarks>
+    public static string? Run(IReadOnlyList<string> keys, IReadOnlyList<AtomicStep> steps)
+    {
+        for (long limit = FirstMaxStates; ; limit *= StatesGrowth)
+        {
+            var search = new SerializationSearch(keys, limit);
+            var violation = search.Run(steps);
+            if (violation is null || !search._hasDroppedStates) return violation;
+        }
+    }
+
+    private string? Run(IReadOnlyList<AtomicStep> steps)
     {
         var states = new StateSet();
         states.Add(new State(new long[keys.Count], BigInteger.Zero), BigInteger.Zero);
@@ -66,9 +84,9 @@ internal sealed class SerializationSearch(IReadOnlyList<string> keys)
     {
         var bit = BigInteger.One << slot;
         var (result, visited) = (new StateSet(), new StateSet());
-        var queue = new Queue<(State State, BigInteger Used)>(states.All);
+        var queue = new PriorityQueue<(State State, BigInteger Used), int>(states.All.Select(WithCost));
         bool[]? related = null;
-        while (queue.TryDequeue(out var item))
+        while (visited.Added + result.Added < maxStates && queue.TryDequeue(out var item, out _))
         {
             var state = TakeReads(item.State);
             if (!(state.Taken & bit).IsZero)
@@ -78,12 +96,17 @@ internal sealed class SerializationSearch(IReadOnlyList<string> keys)
             else if (visited.Add(state, item.Used))
             {
                 related ??= KeysRelatedTo(_inFlight[slot]!);
-                foreach (var successor in Successors(state, item.Used, related)) queue.Enqueue(successor);
+                queue.EnqueueRange(Successors(state, item.Used, related).Select(WithCost));
             }
         }
 
+        _hasDroppedStates |= queue.Count > 0;
         return result;
     }
+
+    // The states that assume the fewest optional steps come first, because they leave the most open.
+    private static ((State, BigInteger) Item, int Cost) WithCost((State State, BigInteger Used) item) =>
+        (item, (int)BigInteger.PopCount(item.Used));
 
     private State TakeReads(State state)
     {
@@ -147,6 +170,9 @@ internal sealed class SerializationSearch(IReadOnlyList<string> keys)
     {
         private readonly Dictionary<State, List<BigInteger>> _states = [];
 
+        /// <summary>The number of successful calls of <see cref="Add"/>.</summary>
+        public long Added { get; private set; }
+
         public bool IsEmpty => _states.Count == 0;
 
         public IEnumerable<(State State, BigInteger Used)> All =>
@@ -159,6 +185,7 @@ internal sealed class SerializationSearch(IReadOnlyList<string> keys)
             if (alternatives.Exists(other => (other & used) == other)) return false;
             alternatives.RemoveAll(other => (other & used) == used);
             alternatives.Add(used);
+            Added++;
             return true;
         }
     }

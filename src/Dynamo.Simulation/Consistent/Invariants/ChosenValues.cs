@@ -6,20 +6,27 @@ namespace Dynamo.Simulation;
 internal sealed class ChosenValues
 {
     private readonly Dictionary<(Key Key, Ballot Ballot), HashSet<NodeId>> _acceptors = [];
-    private readonly Dictionary<Key, Ballot> _chosen = [];
+    private readonly Dictionary<Key, Ballot> _chosen = [], _reaped = [];
     private readonly Dictionary<PartitionId, int> _forcedEpochs = [];
 
     /// <summary>Notes a configuration that may have lost the values of earlier epochs.</summary>
     public void OnForced(PartitionId partition, int epoch) =>
         _forcedEpochs[partition] = Math.Max(epoch, _forcedEpochs.GetValueOrDefault(partition));
 
-    public void OnReaped(Key key) => _chosen.Remove(key);
+    /// <summary>Notes that the voters have agreed to forget a key, whose tombstone has the given ballot.</summary>
+    public void OnReaped(Key key, Ballot tombstone)
+    {
+        _chosen.Remove(key);
+        _reaped[key] = Ballot.Max(tombstone, _reaped.GetValueOrDefault(key));
+    }
 
     /// <summary>Notes a voter's durable row. Returns the chosen ballot that it wrongly lacks, or null.</summary>
     public Ballot? OnVote(NodeId voter, PartitionId partition, GroupConfiguration configuration, Key key, ConsistentRow row)
     {
         var chosen = _chosen.GetValueOrDefault(key);
-        if (row.Accepted.Epoch == configuration.Epoch && !row.Accepted.IsNone)
+
+        // A paused voter of an earlier epoch can complete a majority for a ballot that a reaped one has superseded.
+        if (row.Accepted.Epoch == configuration.Epoch && row.Accepted > _reaped.GetValueOrDefault(key))
         {
             if (!_acceptors.TryGetValue((key, row.Accepted), out var acceptors))
                 _acceptors.Add((key, row.Accepted), acceptors = []);
