@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Diagnosis;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using Dynamo.Embedded;
@@ -8,6 +9,14 @@ namespace Dynamo.Cli.Tests;
 /// <summary>DynamoDB tables and their bucket type in the commands, on nodes that have no DynamoDB port.</summary>
 public sealed class TableStatusTests
 {
+    [Fact]
+    public void Counts_are_formatted_for_reading()
+    {
+        var tables = JsonNode.Parse("""[{"name":"carts","status":"ACTIVE","items":1,"bytes":20480}]""")!.AsArray();
+
+        Assert.Contains("  carts: active, 1 item, 20,480 bytes", new TableNotes(tables, null).Lines());
+    }
+
     [Fact]
     public async Task Status_lists_the_tables_and_the_type_commands_accept_their_type()
     {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Copy;
 using Dynamo.Cli.Http;
 
 namespace Dynamo.Cli.Diagnosis;
@@ -38,7 +39,8 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     private static IEnumerable<string> Describe(JsonNode table)
     {
         yield return $"{table["status"]}".ToLowerInvariant();
-        if (table["items"] is { } items) yield return $"{items} items, {table["bytes"]} bytes";
+        if ((long?)table["items"] is { } items) yield return CopyReport.Count(items, "item");
+        if ((long?)table["bytes"] is { } bytes) yield return CopyReport.Count(bytes, "byte");
         foreach (var index in (table["indexes"] as JsonArray ?? []).OfType<JsonNode>())
             yield return $"index {index["name"]}{((bool?)index["backfilling"] == true ? " (backfilling)" : "")}";
         if (table["ttl_attribute"] is not null) yield return "TTL enabled";

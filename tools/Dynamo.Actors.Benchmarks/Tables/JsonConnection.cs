@@ -76,8 +76,13 @@ internal sealed class JsonConnection(Uri node) : IDisposable
         }
 
         var body = _input.AsMemory(bodyStart..end);
-        return _input.AsSpan().StartsWith("HTTP/1.1 200"u8)
-            ? body
-            : throw new HttpRequestException($"{operation} returned {Encoding.UTF8.GetString(body.Span)}");
+        if (_input.AsSpan().StartsWith("HTTP/1.1 200"u8)) return body;
+        var message = $"{operation} returned {Encoding.UTF8.GetString(body.Span)}";
+        throw _input.AsSpan().StartsWith("HTTP/1.1 503"u8) || body.Span.IndexOf("#ThrottlingException"u8) >= 0
+            ? new OverloadedException(message)
+            : new HttpRequestException(message);
     }
 }
+
+/// <summary>A request that was throttled or timed out without effect. A warm-up is repeated after it.</summary>
+internal sealed class OverloadedException(string message) : HttpRequestException(message);

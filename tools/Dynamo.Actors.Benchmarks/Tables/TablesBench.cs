@@ -11,7 +11,8 @@ internal sealed class TablesBench(Uri[] nodes) : IDisposable
     public const string Usage = "dynamodb --endpoints URL,...; its loads take --workload put|get|query|scan, "
         + "and [--per-partition 1: the items of each partition key]";
 
-    private const int BatchItems = 25, ConcurrentBatches = 24;
+    // With more batches in flight the nodes shed load, and a batch with one rejected item is written again in full.
+    private const int BatchItems = 25, ConcurrentBatches = 9;
     private const string Table = "\"TableName\":\"bench\"";
 
     private const string Definition = $$"""

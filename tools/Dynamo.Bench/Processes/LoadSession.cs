@@ -50,12 +50,14 @@ internal sealed class LoadSession(BenchEnvironment env, string name, ILoadTarget
     public Task<Sample> Run(string sampleName, string options, int seconds, CancellationToken cancel) =>
         Run(sampleName, options, seconds, preloads: _loads == 0, cancel);
 
+    private static bool IsOverload(string error) => error is "Overloaded" or "OverloadedException";
+
     // On a slow machine, nodes shed load until their code has been compiled. The last attempt must be clean.
     private async Task Prepare(string options, int seconds, bool preloads, CancellationToken cancel)
     {
         const int MaxAttempts = 3;
         var sample = await Run(name, options, seconds, preloads, cancel);
-        for (var attempt = 1; attempt < MaxAttempts && sample.Errors.ContainsKey("Overloaded"); attempt++)
+        for (var attempt = 1; attempt < MaxAttempts && sample.Errors.Keys.Any(IsOverload); attempt++)
             sample = await Run(name, options, seconds, preloads, cancel);
         ThrowIfFailed(sample);
     }

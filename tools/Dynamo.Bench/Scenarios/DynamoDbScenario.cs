@@ -79,11 +79,11 @@ internal static class DynamoDbScenario
         await using var largeFleet = await Start(env.Within(Large), cancel);
         await using var large = new LoadSession(
             env, Large, largeFleet, ["dynamodb", "--endpoints", largeFleet.DynamoDbUrls]);
-        await large.WarmUp([.. PageWorkloads.Select(workload => Options(workload, items))], cancel);
+        await Prepare(large, items);
         await using var smallFleet = await Start(env.Within(Small), cancel);
         await using var small = new LoadSession(
             env, Small, smallFleet, ["dynamodb", "--endpoints", smallFleet.DynamoDbUrls]);
-        await small.WarmUp([.. PageWorkloads.Select(workload => Options(workload, items / 10))], cancel);
+        await Prepare(small, items / 10);
 
         (LoadSession Session, string Size, int Items)[] subjects = [(small, Small, items / 10), (large, Large, items)];
         foreach (var workload in PageWorkloads)
@@ -95,8 +95,17 @@ internal static class DynamoDbScenario
             }
         }
 
-        static string Options(string workload, int items) =>
-            $"--workload {workload} --mix get --keys {items} --per-partition {ItemsPerQuery} {Values}";
+        // The table is filled in a step of its own, so that repeating an overloaded warm-up does not fill it again.
+        async Task Prepare(LoadSession session, int count)
+        {
+            await session.Preload($"{Load("query", count)} --in-flight 1", cancel);
+            await session.WarmUp([.. PageWorkloads.Select(workload => Options(workload, count))], cancel);
+        }
+
+        static string Options(string workload, int items) => $"{Load(workload, items)} --mix get";
+
+        static string Load(string workload, int items) =>
+            $"--workload {workload} --keys {items} --per-partition {ItemsPerQuery} {Values}";
     }
 
     private static Task<NodeFleet> Start(BenchEnvironment env, CancellationToken cancel) =>

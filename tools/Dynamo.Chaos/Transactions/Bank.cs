@@ -12,7 +12,7 @@ internal abstract class Bank : IDisposable
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly List<MapOperation> _history = [];
     private readonly List<(int Node, MapOperation Commit)> _withoutToken = [];
-    private long _lastId, _commitLatency;
+    private long _lastId, _commitLatency, _commits;
 
     /// <summary>The microseconds since this object was created.</summary>
     public long Now => (long)Stopwatch.GetElapsedTime(_started).TotalMicroseconds;
@@ -25,6 +25,9 @@ internal abstract class Bank : IDisposable
 
     /// <summary>The duration of the latest successful commit.</summary>
     public TimeSpan CommitLatency => TimeSpan.FromMicroseconds(Volatile.Read(ref _commitLatency));
+
+    /// <summary>The number of commits that have been acknowledged.</summary>
+    public long Commits => Volatile.Read(ref _commits);
 
     /// <summary>Creates the bucket type or the table.</summary>
     public abstract Task Create(CancellationToken cancel);
@@ -62,7 +65,12 @@ internal abstract class Bank : IDisposable
         if (!hasToken) lock (_withoutToken) _withoutToken.Add((node, commit));
         var result = await SendCommit(node, commit, contexts, hasToken ? $"transfer-{commit.Transaction}" : null);
         lock (_withoutToken) _withoutToken.Remove((node, commit));
-        if (result.Outcome == RegisterOutcome.Ok) Volatile.Write(ref _commitLatency, Now - commit.Began);
+        if (result.Outcome == RegisterOutcome.Ok)
+        {
+            Volatile.Write(ref _commitLatency, Now - commit.Began);
+            Interlocked.Increment(ref _commits);
+        }
+
         return Record(result).Outcome;
     }
 

@@ -10,7 +10,7 @@ namespace Dynamo.Chaos.Transactions;
 /// <summary>A run in which clients transfer money between accounts under faults, while others read all accounts.</summary>
 internal static class BankRun
 {
-    private const int Clients = 8;
+    private const int Clients = 8, WarmUpCommits = 300;
     private static readonly TimeSpan AuditPeriod = TimeSpan.FromMilliseconds(200);
 
     /// <inheritdoc cref="ChaosRun.Run"/>
@@ -40,6 +40,10 @@ internal static class BankRun
             .Append(Audit(bank, fleet.Count, new Prng(options.Seed + 2_000), stop.Token)));
         try
         {
+            // Until their code is compiled, the nodes can be too slow to write every account within the recovery limit.
+            await Fleet.Until(
+                () => Task.FromResult(bank.Commits >= WarmUpCommits),
+                $"without faults, fewer than {WarmUpCommits} transfers have been committed", cancel);
             await nemesis.Run(TimeSpan.FromMinutes(options.Minutes), cancel);
         }
         finally
