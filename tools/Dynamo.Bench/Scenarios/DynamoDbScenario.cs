@@ -11,6 +11,7 @@ internal static class DynamoDbScenario
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 3, Seconds: 4, WarmUp: 60);
 
     private const int Nodes = 3, DefaultItems = 10_000, LargeTable = 1_000_000, ItemsPerQuery = 100;
+    private const int SparseScansInFlight = 8;
     private const string Values = "--value-bytes 1000", Best = "best", Small = "small", Large = "large";
     private const string ClientShare = "client_cpu_share";
     private static readonly string[] ItemWorkloads = ["put", "get"], PageWorkloads = ["query", "scan"];
@@ -72,6 +73,7 @@ internal static class DynamoDbScenario
     }
 
     /// <summary>Compares Query and Scan in two clusters, one of which has ten times the items of the other.</summary>
+    /// <remarks>With fewer items than the default, scans run with 8 requests in flight.</remarks>
     public static async IAsyncEnumerable<Sample> Pages(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
@@ -102,7 +104,9 @@ internal static class DynamoDbScenario
             await session.WarmUp([.. PageWorkloads.Select(workload => Options(workload, count))], cancel);
         }
 
-        static string Options(string workload, int items) => $"{Load(workload, items)} --mix get";
+        // A Scan page of a sparse table reads dozens of ring partitions, and 64 such pages in flight can time out.
+        string Options(string workload, int count) => $"{Load(workload, count)} --mix get"
+            + (workload == "scan" && items < LargeTable ? $" --in-flight {SparseScansInFlight}" : "");
 
         static string Load(string workload, int items) =>
             $"--workload {workload} --keys {items} --per-partition {ItemsPerQuery} {Values}";
