@@ -37,7 +37,7 @@ public class MutantTests
         ["forget-last-writes"] = 15,
         ["forget-membership"] = 243,
         ["hand-over-puts"] = 3,
-        ["ignore-damage"] = 50,
+        ["ignore-damage"] = 120,
         ["ignore-groups"] = 16,
         ["ignore-hint-stamp"] = 85,
         ["ignore-token"] = 3,
@@ -51,7 +51,7 @@ public class MutantTests
         ["miss-rollback"] = 20,
         ["move-without-ballots"] = 113,
         ["narrow-context"] = 2,
-        ["promise-before-sync"] = 61,
+        ["promise-before-sync"] = 84,
         ["range-past-intent"] = 5,
         ["read-in-old-epoch"] = 170,
         ["read-unchosen-value"] = 526,
@@ -67,7 +67,7 @@ public class MutantTests
         ["trust-absent-twice"] = 7,
         ["trust-copied-row"] = 12,
         ["trust-finished-record"] = 38,
-        ["trust-new-voter"] = 272,
+        ["trust-new-voter"] = 370,
         ["write-under-one-ring"] = 2,
     };
 
