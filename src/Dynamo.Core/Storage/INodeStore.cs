@@ -255,7 +255,7 @@ public sealed record StoredRecord(Record Record, ulong Generation, ulong Floor)
 
 /// <summary>The durable reservation of counter values from which a node issues a partition's dots.</summary>
 /// <param name="Generation">The generation's random, non-zero id.</param>
-/// <param name="LeasedUpTo">The highest reserved counter. After a restart, all values up to it count as used.</param>
+/// <param name="LeasedUpTo">The highest reserved counter.</param>
 /// <param name="IsSealed">
 /// Whether the store was closed cleanly, in which case <paramref name="LeasedUpTo"/> is the last dot issued. The next
 /// write that issues a dot replaces the sealed lease.
