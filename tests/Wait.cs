@@ -46,7 +46,18 @@ internal static class Wait
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            throw new TimeoutException($"Timed out after {allowed.TotalSeconds:0} s waiting until {description}.");
+            throw TimedOut(description, allowed);
         }
     }
+
+    /// <summary>Polls a condition on the calling thread, for synchronous tests.</summary>
+    /// <exception cref="TimeoutException">The condition did not hold in time.</exception>
+    public static void BlockUntil(
+        Func<bool> condition, TimeSpan limit, [CallerArgumentExpression(nameof(condition))] string code = "")
+    {
+        if (!SpinWait.SpinUntil(condition, limit)) throw TimedOut(code, limit);
+    }
+
+    private static TimeoutException TimedOut(string description, TimeSpan limit) =>
+        new($"Timed out after {limit.TotalSeconds:0} s waiting until {description}.");
 }

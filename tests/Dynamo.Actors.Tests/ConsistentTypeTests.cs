@@ -65,13 +65,13 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
     // A node that has just started rejects consistent types until it has raised its protocol level.
     private static async Task<string> CreateType(DynamoSystem node)
     {
-        using var limit = new CancellationTokenSource(Timeout);
-        while (true)
+        var error = "";
+        await Eventually("the protocol level allows consistent types", async () =>
         {
-            var error = await node.SetProperties(TypedBucket.OfType(Type), Consistent);
-            if (!error.Contains("until every member runs a version", StringComparison.Ordinal)) return error;
-            await Task.Delay(10, limit.Token);
-        }
+            error = await node.SetProperties(TypedBucket.OfType(Type), Consistent);
+            return !error.Contains("until every member runs a version", StringComparison.Ordinal);
+        }, Timeout);
+        return error;
     }
 
     private Task<DynamoSystem> Start(SyncMode sync)

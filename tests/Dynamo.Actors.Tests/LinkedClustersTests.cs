@@ -209,9 +209,8 @@ public sealed class LinkedClustersTests
         Assert.Equal("", (await cluster[1].Commit(static _ => ""))!.Item2);
     }
 
-    private static async Task AwaitValue(DynamoSystem node, Key key, string value)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (await node.Execute(Get(key)) is not Found { Siblings: [var one] } || Text(one) != value) await Task.Delay(5, limit.Token);
-    }
+    private static Task AwaitValue(DynamoSystem node, Key key, string value) => Eventually(
+        $"{key} has the value {value}",
+        async () => await node.Execute(Get(key)) is Found { Siblings: [var one] } && Text(one) == value,
+        TimeSpan.FromMinutes(1));
 }

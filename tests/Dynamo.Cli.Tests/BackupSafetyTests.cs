@@ -178,7 +178,8 @@ public sealed class BackupSafetyTests : IDisposable
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         await cluster.WhenConnected(limit.Token);
-        while (cluster.Nodes.Any(static node => node.Port.IsRefilling)) await Task.Delay(20, limit.Token);
+        await Eventually(
+            "no node is refilling", () => !cluster.Nodes.Any(static node => node.Port.IsRefilling), TimeSpan.FromMinutes(1));
     }
 
     private static async Task<JsonNode> NodeOf(EmbeddedMember node)

@@ -24,14 +24,15 @@ internal sealed class CapturedOutput
     /// <summary>Waits until the output contains a string; fails immediately if the command exits first.</summary>
     public async Task Until(string text, Task command)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        var timeout = Task.Delay(Limit);
         while (true)
         {
             Task changed;
             lock (_lock) changed = _changed.Task;
             if (ToString().Contains(text, StringComparison.Ordinal)) return;
             Assert.False(command.IsCompleted, $"The command exited without printing '{text}': {this}");
-            await Task.WhenAny(changed, command).WaitAsync(limit.Token);
+            Assert.False(timeout.IsCompleted, $"Timed out waiting until the command prints '{text}': {this}");
+            await Task.WhenAny(changed, command, timeout);
         }
     }
 

@@ -148,20 +148,8 @@ public sealed class FindTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
                 .Index<Order>(bucket, "placed", static x => x.Placed)
                 .Index<Order>(bucket, "tag", static x => x.Tags);
         var client = DynamoClient.Start(nodes.CreateClientSystem(), options);
-        // Wait until every node has reported its protocol level.
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (true)
-        {
-            try
-            {
-                Assert.Equal(0, await client.Find("nothing", "$key", "a", timeout.Token).CountAsync());
-                return client;
-            }
-            catch (DynamoException fault) when (fault.Outcome is NotReady)
-            {
-                await Task.Delay(100, timeout.Token);
-            }
-        }
+        await NewCluster.WhenServed(async () => Assert.Equal(0, await client.Find("nothing", "$key", "a").CountAsync()));
+        return client;
     }
 
     private sealed record Order(string Customer, int Total, DateTime Placed, string[] Tags)

@@ -45,26 +45,12 @@ public sealed class KeysTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>
         {
             await foreach (var _ in client.Keys("left", cancelled.Token)) await cancelled.CancelAsync();
         });
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (Enumerable.Range(1, 3).Any(i => nodes.Cluster[i].RequestsInFlight > 0))
-            await Task.Delay(20, timeout.Token);
+        await Eventually(
+            "no request is in flight",
+            () => Enumerable.Range(1, 3).All(i => nodes.Cluster[i].RequestsInFlight == 0),
+            TimeSpan.FromSeconds(30));
     }
 
-    // Waits until every node has reported its protocol level.
-    private static async Task Ready(DynamoClient client)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (true)
-        {
-            try
-            {
-                await foreach (var _ in client.Keys("nothing", timeout.Token)) Assert.Fail("The bucket should be empty.");
-                return;
-            }
-            catch (DynamoException fault) when (fault.Outcome is NotReady)
-            {
-                await Task.Delay(100, timeout.Token);
-            }
-        }
-    }
+    private static Task Ready(DynamoClient client) =>
+        NewCluster.WhenServed(async () => Assert.Empty(await client.Keys("nothing").ToListAsync()));
 }

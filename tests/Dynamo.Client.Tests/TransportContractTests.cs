@@ -147,11 +147,8 @@ public sealed class TransportContractTests : IAsyncLifetime
         Assert.Equal($"{(tls ? "ssl.tcp" : "tcp")}://test@shop.example:4711", address.ToString());
     }
 
-    private static async Task Write(End end, byte[] frame)
-    {
-        using var limit = new CancellationTokenSource(TestTimeout);
-        while (!end.Handle.Write(ByteString.CopyFrom(frame))) await Task.Delay(5, limit.Token);
-    }
+    private static Task Write(End end, byte[] frame) =>
+        Eventually("the transport accepts a frame", () => end.Handle.Write(ByteString.CopyFrom(frame)), TestTimeout);
 
 #pragma warning disable CS0618 // Akka.Remote still calls this obsolete method.
     private static void Close(AssociationHandle handle) => handle.Disassociate();

@@ -55,7 +55,7 @@ public class BackupTests
         Assert.True(manifest is { Node: "node2", Records: > 50 });
         cluster.Restart("node2");
         await cluster.WhenConnected(cancel.Token);
-        while (await cluster["node2"].Port.Restore() is not { IsOver: true }) await Task.Delay(20, cancel.Token);
+        await Eventually("node2 is restored", async () => await cluster["node2"].Port.Restore() is { IsOver: true });
         var progress = (await cluster["node2"].Port.Restore())!;
         Assert.True(progress.Partitions > 8);
         await stopLoad.CancelAsync();

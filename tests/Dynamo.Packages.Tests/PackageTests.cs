@@ -26,9 +26,7 @@ public sealed class PackageTests(PackageFixture outside)
         {
             BaseAddress = new Uri(listening[listening.IndexOf("http", StringComparison.Ordinal)..].Trim()),
         };
-        // A new cluster accepts maps only after the nodes have exchanged protocol levels.
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (!await HasCarts()) await Task.Delay(100, timeout.Token);
+        await Eventually("the protocol level allows maps", HasCarts, TimeSpan.FromSeconds(60));
         await Send(HttpMethod.Put, "/name?name=alice");
         await Send(HttpMethod.Post, "/cart?item=milk");
         Assert.Equal("""[{"key":"milk","value":1}]""", await Send(HttpMethod.Get, "/cart"));

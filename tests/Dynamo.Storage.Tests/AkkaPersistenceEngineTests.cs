@@ -59,7 +59,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
         Assert.NotNull(engine.Error);
 
         _store.Faults.Next = static () => JournalOutcome.Stored;
-        PersistenceFixture.WaitUntil(() => engine.Error is null);
+        BlockUntil(() => engine.Error is null, WaitTimeout);
         string? error = null;
         engine.Enqueue([Put(KeyOf(2), Stored(1))], result => error = result.Error, asOf);
         engine.Store(Put(KeyOf(3), Stored(1)));
@@ -80,7 +80,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
             gate.Release(JournalOutcome.Stored);
             gate.AwaitArrival();
             // The snapshot has read the key and waits for it to become durable.
-            PersistenceFixture.WaitUntil(() => engine.Backlog == 1);
+            BlockUntil(() => engine.Backlog == 1, WaitTimeout);
             gate.Release(JournalOutcome.Failed);
             Assert.False((await write.WaitAsync(WaitTimeout)).Ok);
             await Assert.ThrowsAsync<JournalException>(() => snapshot.WaitAsync(WaitTimeout));
@@ -103,7 +103,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
         using (var engine = _store.Open())
         {
             for (var i = 0; i < 100; i++) engine.Store(Put(KeyOf(i), Stored(1, new string('x', 1000))));
-            PersistenceFixture.WaitUntil(() => Snapshots("COUNT(*)") >= 4);
+            BlockUntil(() => Snapshots("COUNT(*)") >= 4, WaitTimeout);
             Assert.InRange(Snapshots("MAX(LENGTH(snapshot))"), 16 << 10, 18 << 10);
 
             engine.Store([.. Enumerable.Range(1, 99).Select(static i => Remove(KeyOf(i)))]);
@@ -111,7 +111,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
             engine.Store(Put(KeyOf(0), Stored(2, "after")));
             // The manifest and one part; the plugin's deletion marker, the snapshot's event and the write after it.
             Assert.Equal(2, Snapshots("COUNT(*)"));
-            PersistenceFixture.WaitUntil(() => Events() <= 3);
+            BlockUntil(() => Events() <= 3, WaitTimeout);
             stamp = engine.NextHintStamp();
         }
 
@@ -161,7 +161,7 @@ public sealed class AkkaPersistenceJournalTests : IDisposable
                 // This frees the sequence number that the first process will use next.
                 await second.Snapshot();
                 second.Store(Put(KeyOf(2), Stored(2, "second")));
-                PersistenceFixture.WaitUntil(() => Events() <= 3);
+                BlockUntil(() => Events() <= 3, WaitTimeout);
             }
 
             Assert.False(first.Write(Put(KeyOf(1), Stored(2, "stale"))).Ok);

@@ -36,7 +36,7 @@ public abstract class FormerFormatTests : IDisposable
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             Check(engine);
-            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout));
+            BlockUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout);
             Check(engine);
             CheckIndex(engine, RowOf);
         }
@@ -67,7 +67,7 @@ public abstract class FormerFormatTests : IDisposable
                 },
             }))
             {
-                Assert.True(SpinWait.SpinUntil(() => steps > 2 || engine.Measures().KeysToMigrate == 0, WaitTimeout));
+                BlockUntil(() => steps > 2 || engine.Measures().KeysToMigrate == 0, WaitTimeout);
                 Check(engine);
             }
 
@@ -91,7 +91,7 @@ public abstract class FormerFormatTests : IDisposable
         using (var engine = SqliteEngine.Open(_folder.Options))
         {
             for (var i = 0; i < Rows; i += 2) engine.Store(Put(KeyOf(i), NewRow(i)), Remove(KeyOf(i + 1)));
-            Assert.True(SpinWait.SpinUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout));
+            BlockUntil(() => engine.Measures().KeysToMigrate == 0, WaitTimeout);
             Assert.Equal(new StoreCounts(Rows / 2, 0, 1), engine.Counts());
             for (var i = 0; i < Rows; i += 2) Assert.Equal(NewRow(i), engine.Read(P0, KeyOf(i)).Stored);
             CheckIndex(engine, static i => i % 2 == 0 ? NewRow(i) : null);

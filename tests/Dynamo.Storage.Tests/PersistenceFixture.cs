@@ -61,8 +61,6 @@ internal sealed class PersistenceFixture : IDisposable
         return command.ExecuteScalar() as long? ?? 0;
     }
 
-    public static void WaitUntil(Func<bool> condition) => Assert.True(SpinWait.SpinUntil(condition, Engines.WaitTimeout));
-
     public void Dispose()
     {
         FaultyJournal.Faults.TryRemove(Options.PersistenceId, out _);

@@ -33,7 +33,7 @@ public sealed class RedoLogTests : IDisposable
     {
         using var engine = SqliteEngine.Open(Options with { FlushAfterIdle = TimeSpan.FromMilliseconds(1) });
         engine.Store([.. Enumerable.Range(0, 300).Select(i => Put(KeyOf(i), Stored(1)))]);
-        Assert.True(SpinWait.SpinUntil(() => FormatAndRows() == (3, 300), WaitTimeout));
+        BlockUntil(() => FormatAndRows() == (3, 300), WaitTimeout);
         Assert.Equal(300, engine.Counts().Records);
     }
 
@@ -51,7 +51,7 @@ public sealed class RedoLogTests : IDisposable
             BeforeFlush = _ => Interlocked.Increment(ref steps),
         });
 
-        Assert.True(SpinWait.SpinUntil(() => FormatAndRows(crashed) == (3, 1000), WaitTimeout));
+        BlockUntil(() => FormatAndRows(crashed) == (3, 1000), WaitTimeout);
         Assert.Equal(1, Volatile.Read(ref steps));
     }
 
@@ -77,7 +77,7 @@ public sealed class RedoLogTests : IDisposable
 
         engine.Store([.. Enumerable.Range(0, 200).Select(i => Put(KeyOf(i), Numbered(i)))]);
 
-        Assert.True(SpinWait.SpinUntil(() => FormatAndRows() == (3, 200), WaitTimeout));
+        BlockUntil(() => FormatAndRows() == (3, 200), WaitTimeout);
     }
 
     [Fact]
@@ -137,10 +137,10 @@ public sealed class RedoLogTests : IDisposable
             BeforeFlush = _ => FailIf(Volatile.Read(ref isFull)),
         });
         engine.Store(Put(KeyOf(0), Stored(1, "kept")));
-        Assert.True(SpinWait.SpinUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout));
+        BlockUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout);
         Assert.Equal("kept", TextOf(engine.Read(P0, KeyOf(0))));
         Volatile.Write(ref isFull, false);
-        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
+        BlockUntil(() => engine.Error is null, WaitTimeout);
         Assert.Equal((3, 1), FormatAndRows());
     }
 

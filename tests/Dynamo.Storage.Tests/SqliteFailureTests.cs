@@ -47,9 +47,9 @@ public sealed class SqliteFailureTests : IDisposable
             },
         });
         for (var i = 0; i < 60; i++) engine.Store(Put(KeyOf(i), StoredBytes(1, new byte[9000])));
-        Assert.True(SpinWait.SpinUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout));
+        BlockUntil(() => engine.Error == $"The disk that holds {_folder.Database} is full.", WaitTimeout);
         Volatile.Write(ref isFull, false);
-        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
+        BlockUntil(() => engine.Error is null, WaitTimeout);
     }
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class SqliteFailureTests : IDisposable
         Assert.Equal(StoreReadStatus.Found, engine.Read(P0, KeyOf(0)).Status);
         _pragma = "PRAGMA query_only = OFF";
         Assert.True(healed.Wait(WaitTimeout));
-        Assert.True(SpinWait.SpinUntil(() => engine.Error is null, WaitTimeout));
+        BlockUntil(() => engine.Error is null, WaitTimeout);
         Assert.Equal(new StoreCounts(1, 0, 1), engine.Counts());
     }
 

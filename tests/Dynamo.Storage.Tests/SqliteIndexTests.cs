@@ -96,7 +96,7 @@ public sealed class SqliteIndexTests : IDisposable
         Fill();
         Sql("UPDATE field SET name = CAST('odour_bin' AS BLOB)");
         using var engine = SqliteEngine.Open(_folder.Options);
-        Assert.True(SpinWait.SpinUntil(() => engine.KeysToIndex == 0, WaitTimeout));
+        BlockUntil(() => engine.KeysToIndex == 0, WaitTimeout);
         Assert.Equal(["blue", "green", "red"], TermsIn(engine));
     }
 

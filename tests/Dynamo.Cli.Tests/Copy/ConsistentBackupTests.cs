@@ -97,12 +97,10 @@ public sealed class ConsistentBackupTests : CopyFixture
         if (nVal >= cluster.Nodes.Count) await WhenStored(cluster, Keys.Length);
     }
 
-    private static async Task WhenStored(EmbeddedCluster cluster, int records)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        foreach (var node in cluster.Nodes)
-            while (node.Port.Reading().Held.Records != records) await Task.Delay(20, timeout.Token);
-    }
+    private static Task WhenStored(EmbeddedCluster cluster, int records) => Eventually(
+        $"every node stores {records} records",
+        () => cluster.Nodes.All(node => node.Port.Reading().Held.Records == records),
+        TimeSpan.FromMinutes(1));
 
     private static async Task<string[]> ReadAll(EmbeddedCluster cluster)
     {

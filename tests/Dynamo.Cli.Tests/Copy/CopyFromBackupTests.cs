@@ -199,7 +199,10 @@ public sealed class CopyFromBackupTests : CopyFixture
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         foreach (var node in cluster.Nodes)
-            while ((await node.Port.Status()).Tombstones > 0) await Task.Delay(20, timeout.Token);
+        {
+            await Eventually(
+                "the tombstones are reaped", async () => (await node.Port.Status()).Tombstones == 0, TimeSpan.FromMinutes(1));
+        }
 
         // The other members are notified of a removal after the owners have carried it out.
         await cluster.Repair(timeout.Token);

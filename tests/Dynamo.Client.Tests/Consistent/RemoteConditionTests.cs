@@ -34,14 +34,15 @@ public sealed class RemoteConditionTests : IAsyncLifetime
     [Fact]
     public async Task Conditions_hold_on_every_route_and_a_lease_connects_to_its_contacts()
     {
-        using var timeout = new CancellationTokenSource(ActorApiCluster.Timeout);
-        // Creation is rejected until the members have agreed on the protocol level.
-        while (await _cluster.Nodes[1].SetProperties(TypedBucket.OfType("locks"), ConsistentCluster.Properties) != "")
-            await Task.Delay(100, timeout.Token);
+        await Eventually(
+            "the protocol level allows consistent types",
+            async () => await _cluster.Nodes[1].SetProperties(TypedBucket.OfType("locks"), ConsistentCluster.Properties) == "",
+            ActorApiCluster.Timeout);
         foreach (var route in Enum.GetValues<Route>())
         {
             var key = Key.Of("locks", "b", $"{route}");
-            while (await _cluster.Ask(route, new Get(key)) is { IsSuccess: false }) await Task.Delay(100, timeout.Token);
+            await Eventually(
+                $"{key} can be read", async () => (await _cluster.Ask(route, new Get(key))).IsSuccess, ActorApiCluster.Timeout);
             var create = new Put(key, new Value { Body = "1"u8.ToArray() }) { Condition = WriteCondition.Absent };
             var created = await _cluster.Ask(route, create);
             Assert.Equal(WriteCondition.Absent, Assert.IsType<Put>(created.Command).Condition);

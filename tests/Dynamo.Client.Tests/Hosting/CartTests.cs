@@ -1,4 +1,5 @@
 using Dynamo.Client;
+using Dynamo.Client.Tests;
 using Dynamo.Core;
 using Microsoft.Extensions.DependencyInjection;
 using ShoppingCart;
@@ -69,23 +70,8 @@ public sealed class CartTests(Nodes nodes) : IClassFixture<Nodes>
         static options => options.Merge<FormerCart.Content>("carts", FormerCart.Content.Merge)
             .Index<Order>(Order.Bucket, Order.ByShopper, order => new { order.Shopper, order.Placed }));
 
-    // Waits until every node has reported support for secondary indexes.
-    private static async Task Ready(DynamoClient dynamo)
-    {
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (true)
-        {
-            try
-            {
-                Assert.Empty((await Order.Page(dynamo, "nobody")).Items);
-                return;
-            }
-            catch (DynamoException fault) when (fault.Outcome is NotReady)
-            {
-                await Task.Delay(100, timeout.Token);
-            }
-        }
-    }
+    private static Task Ready(DynamoClient dynamo) =>
+        NewCluster.WhenServed(async () => Assert.Empty((await Order.Page(dynamo, "nobody")).Items));
 
     private static async Task<string> Text(Cart cart) =>
         string.Join(", ", (await cart.Items()).Select(static item => $"{item.Key} {item.Value}"));

@@ -171,16 +171,11 @@ public class EventTests
         ];
         lock (all) Assert.Empty(all.Select(static s => s.Name).Except(known));
 
-        async Task AwaitEvent(string name, string node, string? peer)
+        Task AwaitEvent(string name, string node, string? peer) => Eventually($"{node} has logged {name}", () =>
         {
-            using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-            while (true)
-            {
-                lock (all)
-                    if (all.Exists(s => s.Name == name && Field(s, "node") == node && (peer is null || Field(s, "peer") == peer))) return;
-                await Task.Delay(10, limit.Token);
-            }
-        }
+            lock (all)
+                return all.Exists(s => s.Name == name && Field(s, "node") == node && (peer is null || Field(s, "peer") == peer));
+        }, TimeSpan.FromMinutes(1));
     }
 
     private static string? Field(NodeEvent logged, string name) => logged.Fields.FirstOrDefault(f => f.Name == name).Value?.ToString();

@@ -115,7 +115,10 @@ public sealed class TraceTests : IDisposable
         Assert.Equal(trace, get.TraceId.ToString());
         Activity? server = null;
         // The response is sent before the server's activity ends.
-        Assert.True(SpinWait.SpinUntil(() => (server = All().Find(a => a.SpanId == get.ParentSpanId)) is not null, TimeSpan.FromSeconds(30)));
+        await Eventually(
+            "the server's activity has ended",
+            () => (server = All().Find(a => a.SpanId == get.ParentSpanId)) is not null,
+            TimeSpan.FromSeconds(30));
         Assert.Equal(("GET /buckets/{bucket}/keys/{key}", ActivityKind.Server), (server!.DisplayName, server.Kind));
         Assert.Equal((404, "b7ad6b7169203331"), (server.GetTagItem("http.response.status_code"), server.ParentSpanId.ToString()));
         Assert.DoesNotContain("alice", Everything(server), StringComparison.Ordinal);

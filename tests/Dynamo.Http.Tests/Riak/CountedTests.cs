@@ -33,9 +33,10 @@ public sealed class CountedTests
     {
         var before = node.Port.Reading().Counters;
         await send(node);
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (Increase(CounterNames.NodePuts) + Increase(CounterNames.ShedAtDoor) < puts + rejected)
-            await Task.Delay(5, limit.Token);
+        await Eventually(
+            $"{puts + rejected} puts are counted",
+            () => Increase(CounterNames.NodePuts) + Increase(CounterNames.ShedAtDoor) >= puts + rejected,
+            TimeSpan.FromSeconds(30));
         Assert.Equal((gets, deletes), (Increase(CounterNames.NodeGets), Increase(CounterNames.NodeDeletes)));
         Assert.Equal((puts, rejected), (Increase(CounterNames.NodePuts), Increase(CounterNames.ShedAtDoor)));
 
