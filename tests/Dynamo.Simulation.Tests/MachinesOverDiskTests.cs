@@ -49,6 +49,64 @@ public class MachinesOverDiskTests
     }
 
     [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_hint_that_the_store_loses_after_it_was_read_is_not_sent(bool hasOwnerLeft, bool isKeyHintedAgain)
+    {
+        var (owner, ring) = (hasOwnerLeft ? new NodeId("gone") : Owner, BootstrapCache.Founding(3, 16).ToRing());
+        var (lost, kept) = (HintOf(1) with { Owner = owner }, Key.Of("carts", "bob"));
+        Enqueue(new StoreChange.PutHint(lost), new StoreChange.PutHint(lost with { Key = kept, Stamp = 2 }));
+        INodeMachine sender = hasOwnerLeft
+            ? new HintRehoming(_disk, NodeSettings.Standard, 7)
+            : new HandoffSender(owner, _disk, NodeSettings.Standard, 7);
+        var view = new ClusterView(Self, ring, static _ => true, Gossip.Recall((ReadOnlyMemory<byte>?)null));
+        sender.OnView(view, Now, _effects);
+        sender.OnTime(Now, _effects);
+        var barrier = Assert.IsType<Effect.Write>(Assert.Single(_effects.List));
+
+        // The store discards a corrupt hint. Nothing then prevents the reaping of the key's tombstone.
+        Enqueue(new StoreChange.RemoveHint(owner, Cart, lost.Stamp));
+        if (isKeyHintedAgain) Enqueue(new StoreChange.PutHint(HintOf(2) with { Owner = owner, Stamp = 3 }));
+        var later = Now + TimeSpan.FromSeconds(5);
+        sender.OnWritten(barrier.Id, WriteResult.Durable, later, _effects);
+
+        var sent = _effects.List.OfType<Effect.Send>().Select(static send => ((ReplicaPut)send.Message).Key);
+        Assert.Equal([kept], sent.Distinct());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replica_reports_that_it_has_no_hint_only_once_the_removal_is_durable(bool removalFails)
+    {
+        Enqueue(new StoreChange.PutHint(HintOf(1)));
+        _disk.BeginSync();
+        _disk.EndSync(fails: false);
+        Enqueue(new StoreChange.RemoveHint(Owner, Cart, Stamp: 1));
+        var replica = new Replica(Self, Partition, _disk, NodeSettings.Standard, 7);
+        var item = new ReapItem(Cart, 3, Versions: 1, HintOf(1).Stored.Record.Clock, VersionVector.Empty);
+        var guard = new ReapAsk(new RequestId(1), ReapStage.Guard, Partition, [item]);
+
+        RequestGuard(removalFails);
+        // The reaper repeats a request that gets no response.
+        if (!_effects.List.OfType<Effect.Send>().Any()) RequestGuard(fails: false);
+
+        var reply = Assert.IsType<ReapReply>(Assert.Single(_effects.List.OfType<Effect.Send>()).Message);
+        Assert.Equal(removalFails ? 1 : 0, reply.No.Length);
+
+        void RequestGuard(bool fails)
+        {
+            _effects.Clear();
+            replica.OnMessage(Owner, guard, Now, _effects);
+            foreach (var write in _effects.List.OfType<Effect.Write>()) _disk.Enqueue(write.Id, write.Changes);
+            _disk.BeginSync();
+            foreach (var (write, result) in _disk.EndSync(fails)) replica.OnWritten(write.Id, result, _effects);
+        }
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(1_000)]
     public void A_row_that_replaces_a_corrupt_one_is_written_with_a_new_generation_lease(int leaseBlock)

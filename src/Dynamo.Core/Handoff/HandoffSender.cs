@@ -28,7 +28,7 @@ public sealed class HandoffSender(
     private readonly Dictionary<WriteId, ImmutableArray<ulong>> _removing = [];
     private readonly HandoffPace _pace = new HandoffPace(settings.HandoffPerSecond, share);
 
-    // Hints read but not sent yet. One that is updated meanwhile gets a new stamp, so it is kept and sent again.
+    // Hints read but not sent yet. One that is updated meanwhile gets a new stamp, and is left for a later page.
     private readonly Queue<Hint> _page = [];
     private WriteId _barrierId;
     private bool _pageIsDurable;
@@ -200,9 +200,10 @@ public sealed class HandoffSender(
         var count = Math.Min(_page.Count, Math.Min(_settings.HandoffWindow - _inFlight.Count, _pace.Allowed(now)));
         if (count <= 0) return;
         var sent = 0;
-        for (; sent < count && _bytesInFlight < NodeSettings.BackgroundBytes; sent++)
+        while (sent < count && _bytesInFlight < NodeSettings.BackgroundBytes && _page.TryDequeue(out var hint))
         {
-            var hint = _page.Dequeue();
+            if (!store.StillHolds(hint)) continue;
+            sent++;
             var (id, bytes) = (++_nextId, hint.Stored.Record.EstimatedSize);
             _inFlight.Add(id, new Sent(hint.Key, hint.Stamp, bytes, now));
             _bytesInFlight += bytes;

@@ -105,7 +105,7 @@ public sealed class HintRehoming(
         if (id.Value == _barrierId)
         {
             if (result.Ok)
-                foreach (var hint in _page) Move(hint, effects);
+                foreach (var hint in _page.Where(store.StillHolds).ToList()) Move(hint, effects);
             _page = [];
             return;
         }

@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 ///   location of an old version      how it is ruled out                            stage
 ///   an owner's row                  each owner durably holds this record           Agree
 ///   a hint on any node              none exists, and none is accepted              Guard
+///   a hint being delivered          it is sent only while it is stored             Guard
 ///   a request or exchange           none is in flight for the key                  Idle, IdleSync
 ///   a message in flight             every fence advances twice, which rejects it   Fence
 ///   a node that lost its guard      every node is checked again                    Verify, Agree

@@ -63,9 +63,13 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
                 if (held.After(reaped.Number) != held)
                     writes.EnqueueWithoutResponse([held.After(reaped.Number).Keep(node.Partition)], effects);
                 break;
+            case ReapAsk { Stage: ReapStage.Guard } guard:
+                // A hint or row whose removal is not durable yet would return after a crash, so wait for a barrier.
+                var response = rows.Reaping.Respond(guard, now) with { Number = (long)SettledRingDigest };
+                writes.Enqueue([], new PendingWrite(from, response), effects);
+                break;
             case ReapAsk ask:
-                var response = rows.Reaping.Respond(ask, now);
-                effects.Send(from, ask.Stage == ReapStage.Guard ? response with { Number = (long)SettledRingDigest } : response);
+                effects.Send(from, rows.Reaping.Respond(ask, now));
                 break;
         }
     }
