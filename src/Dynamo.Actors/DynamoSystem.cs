@@ -132,10 +132,11 @@ public sealed partial class DynamoSystem
 
     /// <summary>Rejects new requests, and waits until the node can stop without interrupting any.</summary>
     /// <param name="limit">Ends the wait early, without an exception.</param>
-    internal Task Drain(CancellationToken limit)
+    internal async Task Drain(CancellationToken limit)
     {
         _wiring.Actors.Coordinator.Tell(new FromNode(Self, new BeginDrain()), ActorRefs.NoSender);
-        return Task.WhenAny(_wiring.State.Drained.Task.WaitAsync(limit), ActorSystem.WhenTerminated);
+        await Task.WhenAny(_wiring.State.Drained.Task.WaitAsync(limit), ActorSystem.WhenTerminated).ConfigureAwait(false);
+        await ClientDoor.Of(ActorSystem).AnnounceStop(limit).ConfigureAwait(false);
     }
 
     /// <summary>Returns and counts the rejection that a request would get now; null if it would be admitted.</summary>

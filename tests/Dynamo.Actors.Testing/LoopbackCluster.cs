@@ -130,6 +130,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
             if (_stores.Remove(Name(number), out var store)) store.Dispose();
     }
 
+    /// <summary>Runs the first step of a node's clean stop.</summary>
+    public Task Drain(int number) => this[number].Drain(CancellationToken.None);
+
     /// <summary>Stops a node and keeps its store for the next start.</summary>
     public async Task Kill(int number)
     {

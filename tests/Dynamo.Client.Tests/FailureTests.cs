@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Dynamo.Actors.Testing;
 using Dynamo.Core;
 
@@ -42,6 +43,25 @@ public sealed class FailureTests : IAsyncLifetime
             "the client sends requests to the restarted node",
             () => keys.All(k => client.Get("kill", k).Result.IsSuccess)
                 && _nodes.Cluster[2].Counters()[CounterNames.NodeGets] > 0);
+    }
+
+    [Fact]
+    public async Task A_client_that_was_idle_while_a_node_drained_sends_it_no_write()
+    {
+        await using var client = _nodes.Client(1, 2, 3);
+        await Eventually("the client sends requests to node 2", async () =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 10).Select(i => client.Get("idle", $"k{i}")));
+            return _nodes.Cluster[2].Counters()[CounterNames.NodeGets] > 0;
+        });
+
+        await _nodes.Cluster.Drain(2);
+        // A node's actors stop before its connections close. A request that arrives in between gets no response.
+        var gateway = _nodes.Cluster[2].ActorSystem.ActorSelection("/user/dynamo/client");
+        await (await gateway.ResolveOne(TimeSpan.FromMinutes(1))).GracefulStop(TimeSpan.FromMinutes(1));
+
+        var writes = await Task.WhenAll(Enumerable.Range(0, 10).Select(i => client.Increment("idle", $"k{i}")));
+        Assert.All(writes, static write => Assert.True(write.IsSuccess, write.Outcome.Sentence));
     }
 
     [Fact]

@@ -23,6 +23,16 @@ public sealed class RouterDistanceTests
     }
 
     [Fact]
+    public void The_nearest_owner_is_avoided_while_it_is_stopping()
+    {
+        var driver = WithDistantNodes(0, 1);
+        driver.Request(RouterDriver.Count, "rejected");
+        driver.Respond(0, new NotReady("The node is stopping."));
+        driver.Request(RouterDriver.Count, "next");
+        Assert.Equal([2, 0, 1], driver.Sent.Select(s => driver.Preference.IndexOf(s.To)));
+    }
+
+    [Fact]
     public void Equally_distant_owners_share_the_load()
     {
         var driver = WithDistantNodes(0, 1, 2);

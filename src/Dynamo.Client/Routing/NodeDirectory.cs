@@ -90,7 +90,7 @@ internal sealed class NodeDirectory
         foreach (var index in owners)
         {
             if (!_health[index].IsHealthy || _health[index].EffectiveDistance(now, MaxRoundTrip) > limit) continue;
-            if (_health[index].IsNewMember || now < _health[index].AvoidUntil) lastResort = index;
+            if (_health[index].IsAvoided(now)) lastResort = index;
             else if (first < 0) first = leastLoaded = index;
             else if (_health[index].InFlight < _health[leastLoaded].InFlight) leastLoaded = index;
         }
@@ -111,14 +111,14 @@ internal sealed class NodeDirectory
         if (Find(node)?.OnRing(now) == true) MaxRoundTrip = _health.Max(static health => health.Distance.RoundTrip);
     }
 
-    // The effective distance of the nearest healthy owner; null if there is none, or if all nodes are nearby.
+    // The effective distance of the nearest owner in use; null if there is none, or if all nodes are nearby.
     private TimeSpan? NearestOf(ReadOnlySpan<int> owners, Instant now)
     {
         TimeSpan? nearest = null;
         if (MaxRoundTrip == TimeSpan.Zero) return nearest;
         foreach (var index in owners)
         {
-            if (_health[index] is not { IsHealthy: true, IsNewMember: false } health) continue;
+            if (_health[index] is not { IsHealthy: true } health || health.IsAvoided(now)) continue;
             var distance = health.EffectiveDistance(now, MaxRoundTrip);
             if (nearest is null || distance < nearest) nearest = distance;
         }
@@ -134,7 +134,7 @@ internal sealed class NodeDirectory
         {
             var index = ++cursor % _health.Length;
             if (!_health[index].IsHealthy) continue;
-            if (!_health[index].IsNewMember && now >= _health[index].AvoidUntil) return index;
+            if (!_health[index].IsAvoided(now)) return index;
             lastResort = index;
         }
 
@@ -182,6 +182,9 @@ internal sealed class NodeDirectory
         public bool IsNewMember { get; private set; } = isNewMember;
 
         public bool IsHealthy => !IsDisconnected && !Suspected && !ReportedUnreachable;
+
+        /// <summary>Returns whether the node is only a last resort, because it is new or may be stopping.</summary>
+        public bool IsAvoided(Instant now) => IsNewMember || now < AvoidUntil;
 
         /// <summary>Returns the round-trip time, or for a stalled node the time since it last responded.</summary>
         /// <remarks>A node is stalled if it takes longer than waiting for the farthest replica would explain.</remarks>

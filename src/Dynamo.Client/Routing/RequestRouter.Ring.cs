@@ -109,6 +109,11 @@ internal sealed partial class RequestRouter
         return true;
     }
 
+    private void Avoid(NodeId node, Instant now)
+    {
+        if (_nodes?.Find(node) is { } health) health.AvoidUntil = now + NotReadyPenalty;
+    }
+
     private void Suspect(NodeId node, Instant now)
     {
         if (_nodes?.Find(node) is not { Suspected: false } health) return;

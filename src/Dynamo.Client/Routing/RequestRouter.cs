@@ -22,7 +22,7 @@ internal sealed partial class RequestRouter
     /// <summary>The outcome of requests that had not been sent when the client stopped.</summary>
     public static readonly NotReady Stopped = new("The client has stopped.");
 
-    // Longer than a node takes from its last rejection to closing its connections, which would lose a write's outcome.
+    // Longer than a node takes from its last stop notice to closing its connections, which loses a write's outcome.
     private static readonly TimeSpan NotReadyPenalty = TimeSpan.FromSeconds(5);
 
     private readonly RouterSettings _settings;
@@ -137,6 +137,7 @@ internal sealed partial class RequestRouter
     public void OnOutcome(NodeId from, ulong correlation, Outcome outcome, Instant now, List<RouterEffect> effects)
     {
         OnMessageFrom(from, now);
+        if (correlation == ClientCodec.StopNotice) Avoid(from, now);
         if (_coordinatedGets.TryGetValue(correlation >> RoutedRequest.AttemptBits, out var get))
         {
             OnOwnerResponse(get, correlation, outcome, now, effects);
@@ -153,7 +154,7 @@ internal sealed partial class RequestRouter
         }
 
         routed.MarkRejected(correlation, outcome);
-        if (outcome is NotReady && _nodes?.Find(from) is { } health) health.AvoidUntil = now + NotReadyPenalty;
+        if (outcome is NotReady) Avoid(from, now);
         // If another node may still be executing the write, wait for its response unless resending is safe.
         if (routed.MayHaveExecuted && !routed.MayResend(_settings.Resend)) return;
         if (TryNext(routed, now, effects)) return;
@@ -350,23 +351,16 @@ internal sealed partial class RequestRouter
         ScheduleCheck(routed, now + (_settings.NodeTimeout / 4));
     }
 
-    // Sends the request to the first healthy node of the preference list that has not been tried. Suspected nodes are
-    // used only if there is no such node and no node has rejected the request.
+    // Sends the request to a node that has not been tried. Returns false if there is none.
     private bool TryNext(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
         if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsPinnedToNode(routed.Request)) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes!.Count, 32)];
         list = list[.._nodes.PreferenceList(routed.Key, list)];
         var first = routed.First.IsNone && routed.AttemptCount == 0 ? ChooseFirstNode(routed, list, now) : routed.First;
-        var chosen = _nodes.Find(first) is { IsHealthy: true } && !routed.HasTried(first) ? first : default;
-        foreach (var index in chosen.IsNone ? list : [])
-        {
-            var node = _nodes.NodeAt(index);
-            if (routed.HasTried(node) || _nodes.HealthOf(index).IsDisconnected) continue;
-            var isHealthy = _nodes.HealthOf(index).IsHealthy;
-            if (isHealthy || (chosen.IsNone && routed.Rejection is null)) chosen = node;
-            if (isHealthy) break;
-        }
+        var chosen = _nodes.Find(first) is { IsHealthy: true } && !routed.HasTried(first)
+            ? first
+            : NextUntried(routed, list, now);
 
         // The only reachable nodes may be outside the preference list.
         if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor, now) is var other and >= 0 && !routed.HasTried(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
@@ -375,6 +369,23 @@ internal sealed partial class RequestRouter
         effects.Add(new RouterEffect.Send(chosen, correlation, WithTimeout(routed, now)));
         ScheduleCheck(routed, now + (_settings.NodeTimeout / 2));
         return true;
+    }
+
+    // Returns the first healthy node of the preference list. A write goes to one that may be stopping only if there
+    // is no other, and a request goes to a suspected one only if, in addition, no node has rejected it.
+    private NodeId NextUntried(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
+    {
+        NodeId avoided = default, suspected = default;
+        foreach (var index in list)
+        {
+            var (node, health) = (_nodes!.NodeAt(index), _nodes.HealthOf(index));
+            if (routed.HasTried(node) || health.IsDisconnected) continue;
+            if (health.IsHealthy && (!routed.IsWrite || now >= health.AvoidUntil)) return node;
+            if (health.IsHealthy && avoided.IsNone) avoided = node;
+            if (!health.IsHealthy && suspected.IsNone && routed.Rejection is null) suspected = node;
+        }
+
+        return avoided.IsNone ? suspected : avoided;
     }
 
     // An index query involves all nodes, so any of them can coordinate it.

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
@@ -11,7 +12,10 @@ public sealed class ClientDoor : IExtension
 {
     // The largest response is a 64 MiB record, and other responses may be queued with it.
     private const int MaxPendingBytes = 96 << 20;
+    private const int StopNotices = 4;
+    private static readonly TimeSpan StopNoticeInterval = TimeSpan.FromMilliseconds(250);
     private readonly ActorSystem _system;
+    private readonly ConcurrentDictionary<ClientConnection, byte> _connections = new();
     private volatile LocalNode? _localNode;
     private volatile bool _redirectsAllClients;
 
@@ -62,8 +66,32 @@ public sealed class ClientDoor : IExtension
         {
             AddSenderIdentity = snapshot => snapshot with { Teller = local.Node, MostValueBytes = local.MaxValueBytes },
         };
-        await connection.Run(local.Gateway, deliver).ConfigureAwait(false);
+        _connections.TryAdd(connection, 0);
+        try
+        {
+            await connection.Run(local.Gateway, deliver).ConfigureAwait(false);
+        }
+        finally
+        {
+            _connections.TryRemove(connection, out _);
+        }
+
         return true;
+    }
+
+    /// <summary>Notifies the connected clients that the node is stopping, and gives them a second to switch.</summary>
+    /// <remarks>The notice is repeated for the clients that connect in the meantime.</remarks>
+    /// <param name="limit">Ends the wait early, without an exception.</param>
+    internal async Task AnnounceStop(CancellationToken limit)
+    {
+        var notice = new WireWriter();
+        ClientCodec.WriteReplyHead(notice, ringVersion: 0, count: 1);
+        ClientCodec.Write(notice, ClientCodec.StopNotice, new NotReady("The node is stopping."));
+        for (var i = 0; i < StopNotices && !_connections.IsEmpty; i++)
+        {
+            foreach (var (connection, _) in _connections) connection.TrySend(new ClientReplies(notice.ToArray()));
+            await Task.Delay(StopNoticeInterval, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private sealed record LocalNode(IActorRef Gateway, NodeId Node, int MaxValueBytes);

@@ -18,6 +18,10 @@ public static class ClientCodec
     /// <summary>The maximum number of entries in a batch.</summary>
     public const int MaxEntries = 65_536;
 
+    /// <summary>The correlation of the unsolicited outcome by which a node announces that it is stopping.</summary>
+    /// <remarks>No request has it, so a client that does not know the notice drops it like a late response.</remarks>
+    internal const ulong StopNotice = 0;
+
     private const byte Version = 1;
 
     /// <summary>Writes the header of a batch of requests, which precedes its entries.</summary>
