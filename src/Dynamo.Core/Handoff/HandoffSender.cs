@@ -218,7 +218,11 @@ public sealed class HandoffSender(
     private bool HasCapacity => (_settings.HandoffWindow - _inFlight.Count) * 2 >= _settings.HandoffWindow
         && (NodeSettings.BackgroundBytes - _bytesInFlight) * 2 >= NodeSettings.BackgroundBytes;
 
-    private Instant TimeoutOf(Sent sent) => sent.IsRemoving ? Instant.Never : sent.SentAt + (_settings.TimeoutFor(sent.Bytes) * 4);
+    // The timeout grows with the backoff. A former owner passes the hint on and must sync every repetition again, so
+    // with a slow disk it would never respond within a fixed timeout.
+    private Instant TimeoutOf(Sent sent) => sent.IsRemoving
+        ? Instant.Never
+        : sent.SentAt + (_settings.TimeoutFor(sent.Bytes) * 4) + (_backoff - MinBackoff);
 
     private Instant NextDeadline(Instant now)
     {

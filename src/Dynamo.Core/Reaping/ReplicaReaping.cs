@@ -59,11 +59,19 @@ internal sealed class ReplicaReaping
     }
 
     /// <summary>Returns whether a guard rejects a record because it holds a superseded value.</summary>
-    public bool Rejects(Key key, Record record, Instant now)
+    /// <remarks>
+    /// A guard yields to hinted handoff, which aborts the batch just as the guard's expiry would. The sender's hint
+    /// vetoes every attempt until it is delivered, so rejecting it could block both the handoff and the reaping forever.
+    /// </remarks>
+    public bool Rejects(Key key, Record record, PutReason reason, Instant now)
     {
         if (_guards.Count == 0) return false;
         ExpireGuards(now);
-        return _guards.TryGetValue(key, out var guard) && guard.Item.Outdates(record);
+        if (!_guards.TryGetValue(key, out var guard) || !guard.Item.Outdates(record)) return false;
+        if (reason != PutReason.Handoff) return true;
+        _guards.Remove(key);
+        ChangeRunId();
+        return false;
     }
 
     /// <summary>Returns the candidates that have been unchanged for <see cref="NodeSettings.ReapAfter"/>.</summary>

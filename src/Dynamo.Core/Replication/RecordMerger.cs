@@ -11,7 +11,7 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
     /// <summary>Merges a record in one transaction, and responds once the result is durable.</summary>
     public void OnPut(NodeId from, ReplicaPut put, Instant now, Effects effects)
     {
-        var batch = new MergeBatch([]);
+        var batch = new MergeBatch([], put.Reason);
         var rejection = Merge(from, put, ref batch, now, effects);
         var reply = new ReplicaPutReply(put.Id, Durable: rejection == WriteRefusal.None, rejection, put.IntendedFor);
         if (rejection != WriteRefusal.None || (batch.Changes.Count == 0 && !batch.HasQueuedData))
@@ -91,7 +91,7 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
             return WriteRefusal.None;
         }
 
-        if (rows.Reaping.Rejects(key, record, now)) return WriteRefusal.Outdated;
+        if (rows.Reaping.Rejects(key, record, batch.Reason, now)) return WriteRefusal.Outdated;
         rows.PutMerged(key, owner, read.Stored, merged, batch.Changes, now);
         batch.RepairsCorruption |= read.Status == StoreReadStatus.Corrupt;
         if (read.Stored is null) batch.Lease ??= generation.Dots.UnrecordedLease;
@@ -100,9 +100,10 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
     }
 
     // The changes accumulated for one ReplicaPut, which become a single store write.
-    private struct MergeBatch(List<StoreChange> changes)
+    private struct MergeBatch(List<StoreChange> changes, PutReason reason)
     {
         public readonly List<StoreChange> Changes = changes;
+        public readonly PutReason Reason = reason;
         public ImmutableArray<NodeId> HintOwnersWritten = [];
         public GenerationLease? Lease;
 

@@ -80,7 +80,7 @@ public sealed class PlantedBug
             static _ => new TrustAllClocks()),
         new("skip-exchange", FaultProfile.Rebuild, "anti-entropy never finds a difference",
             static _ => new SkipAntiEntropy()),
-        new("reap-over-objections", "slow", "tombstones are reaped despite other nodes' objections",
+        new("reap-over-objections", "swarm", "tombstones are reaped despite other nodes' objections",
             static _ => new ReapOverObjections()),
         new("fence-in-word-only", "late", "fences are reported as advanced but are not",
             static _ => new FakeFence()),

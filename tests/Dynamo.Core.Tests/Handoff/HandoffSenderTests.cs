@@ -32,6 +32,29 @@ public class HandoffSenderTests
     }
 
     [Fact]
+    public void A_hint_is_delivered_although_every_acknowledgement_takes_longer_than_the_first_timeout()
+    {
+        var (sender, delay) = (SenderOf(hints: 1), NodeSettings.Standard.ReplicaTimeout * 10);
+        var (replies, limit) = (new Queue<(Instant At, RequestId Id)>(), _now + TimeSpan.FromMinutes(5));
+        for (; _store.HintCount(Owner) > 0; _now += TimeSpan.FromMilliseconds(100))
+        {
+            Assert.True(_now < limit, "The handoff did not finish.");
+            while (replies.TryPeek(out var due) && due.At <= _now)
+                sender.OnReply(new ReplicaPutReply(replies.Dequeue().Id, true, WriteRefusal.None, default), _now, _effects);
+            sender.OnTime(_now, _effects);
+            for (var i = 0; i < _effects.List.Count; i++)
+            {
+                if (_effects.List[i] is Effect.Send { Message: ReplicaPut put }) replies.Enqueue((_now + delay, put.Id));
+                if (_effects.List[i] is not Effect.Write write) continue;
+                _store.Enqueue(write.Changes, static result => Assert.True(result.Ok));
+                sender.OnWritten(write.Id, WriteResult.Durable, _now, _effects);
+            }
+
+            _effects.Clear();
+        }
+    }
+
+    [Fact]
     public void Other_events_do_not_postpone_a_pending_removal()
     {
         var sender = SenderOf(hints: 1);

@@ -123,6 +123,31 @@ public class ReaperTests
     }
 
     [Fact]
+    public void A_guard_yields_to_hinted_handoff_and_the_attempt_is_aborted()
+    {
+        var cluster = Deleted(out var old);
+        var owners = cluster.Owners(Cart);
+        var outsider = cluster.Nodes.Except(owners).First();
+        var stages = new List<ReapStage>();
+        cluster.Wire = (_, to, message) =>
+        {
+            if (to == outsider && message is ReapAsk ask) stages.Add(ask.Stage);
+            return true;
+        };
+        Assert.True(cluster.RunUntil(() => stages.Contains(ReapStage.Idle), TimeSpan.FromMinutes(2)));
+        cluster.Deliver(owners[0], outsider, new ReplicaPut(
+            new RequestId(7), cluster.Ring.PartitionOf(Cart), Cart, old, owners[2], PutReason.Handoff));
+        Assert.Contains(cluster.Observations, o => o.Node == outsider && o.Observation is Observation.HintStored);
+
+        // The hint is delivered before Verify, but a copy of that message could still be in flight.
+        Assert.True(cluster.RunUntil(() => cluster.HintsLeft() == 0, TimeSpan.FromMinutes(2)));
+        Assert.DoesNotContain(ReapStage.Verify, stages);
+        Assert.True(cluster.RunUntil(() => stages.Contains(ReapStage.Release), TimeSpan.FromMinutes(2)));
+        Assert.False(IsGone(cluster, Cart));
+        Assert.True(cluster.RunUntil(() => IsGone(cluster, Cart), TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
     public void A_node_that_forgets_its_guard_in_the_middle_stops_the_reaping()
     {
         var cluster = Deleted(out var old);
