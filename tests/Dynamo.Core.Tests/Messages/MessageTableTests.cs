@@ -30,9 +30,11 @@ public sealed class MessageTableTests
                 >= 47 and <= 51 => FindRequest.Level,
                 >= 52 and <= 55 => ClusterLink.Level,
                 (>= 100 and <= 117) or 120 or 121 or 130 or 131 or 150 or 151 => 6,
+                165 or 180 or 181 or 185 or 186 or 195 or 196 or 200 or 201 or 210 or 211 => 7,
+                220 or 221 or 251 or 252 => 7,
                 _ => null,
             };
-            Assert.InRange(entry.Level, released ?? 7, released ?? FormatLevel.Newest);
+            Assert.InRange(entry.Level, released ?? 8, released ?? FormatLevel.Newest);
         }
     }
 
