@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Scenarios;
+using Dynamo.Bench.Scenarios.Availability;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
@@ -28,6 +29,7 @@ internal sealed class BenchCommand : RootCommand
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
         The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
         The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60.
+        The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:
@@ -122,6 +124,9 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "LIST",
     };
 
+    private readonly ListOption _events = new("--events", "events for availability", AvailabilityScenario.Events);
+    private readonly ListOption _targets = new("--targets", "targets for availability", AvailabilityScenario.Targets);
+
     private readonly Option<int?> _keys = new("--keys")
     {
         Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth and "
@@ -138,7 +143,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
-            _workloads, _engine, _nodes, _stores, _rows, _keys, _node, _load, _tool,
+            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -220,6 +225,7 @@ internal sealed class BenchCommand : RootCommand
         var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
         var chart = parse.GetValue(_chart);
         error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
+        error ??= _events.Check(parse) ?? _targets.Check(parse);
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -239,6 +245,8 @@ internal sealed class BenchCommand : RootCommand
             Turns = turns,
             OtherBuilds = otherBuilds,
             Peers = peers,
+            Events = _events.Selected(parse),
+            Targets = _targets.Selected(parse),
             Engine = parse.GetRequiredValue(_engine),
             Nodes = nodes,
             Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],

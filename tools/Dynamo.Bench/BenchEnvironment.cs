@@ -56,6 +56,12 @@ internal sealed record BenchEnvironment
     /// <summary>The stores, rows and key count of the peers scenarios.</summary>
     public PeersOptions Peers { get; init; } = new();
 
+    /// <summary>The events of the availability scenario, in order.</summary>
+    public IReadOnlyList<string> Events { get; init; } = [];
+
+    /// <summary>The stores that the availability scenario measures.</summary>
+    public IReadOnlyList<string> Targets { get; init; } = [];
+
     /// <summary>The workloads of the compare scenario.</summary>
     public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Dynamo.Chaos.Beds;
 using Dynamo.Cli.Up;
 using Dynamo.Testing;
 
@@ -7,7 +8,7 @@ namespace Dynamo.Bench.Processes;
 /// <summary>A process started by a benchmark, with its output logged to a file.</summary>
 internal sealed class ChildProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(40);
     private readonly LaunchedProcess _process;
     private readonly StreamWriter _log;
     private readonly Channel<string> _output = Channel.CreateUnbounded<string>();
@@ -30,6 +31,9 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     /// <summary>The process ID.</summary>
     public int Id => _process.Id;
+
+    /// <summary>Completes with the exit code.</summary>
+    public Task<int> Exited => _process.Exited;
 
     /// <summary>Whether the process exited unexpectedly.</summary>
     public bool HasCrashed => _process.HasExited && !_isEnding;
@@ -78,6 +82,20 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     /// <summary>Creates the exception that reports an unexpected exit.</summary>
     public BenchException Lost() => new($"{Name} exited unexpectedly with code {_process.Exited.Result}; its output is in {_logPath}.");
+
+    /// <summary>Suspends the process with SIGSTOP for the given time.</summary>
+    public async Task Freeze(TimeSpan duration, CancellationToken cancel)
+    {
+        Kernel.Signal(Id, Kernel.SigStop);
+        try
+        {
+            await Task.Delay(duration, cancel);
+        }
+        finally
+        {
+            Kernel.Signal(Id, Kernel.SigCont);
+        }
+    }
 
     /// <summary>Kills the process.</summary>
     public async Task Kill()

@@ -47,6 +47,19 @@ internal sealed class EtcdCluster : ServerGroup
         }
     }
 
+    /// <summary>Returns the index of the member that is the Raft leader.</summary>
+    public async Task<int> Leader(CancellationToken cancel)
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        foreach (var (member, url) in _clientUrls.Index())
+        {
+            var metrics = await http.GetStringAsync(new Uri($"{url}/metrics"), cancel);
+            if (metrics.Contains("\netcd_server_is_leader 1", StringComparison.Ordinal)) return member;
+        }
+
+        throw new BenchException("etcd has no leader.");
+    }
+
     private static string NameOf(int member) => $"etcd{member + 1}";
 
     private static string[] FreeUrls(int count) =>

@@ -69,6 +69,12 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>A node's HTTP address.</summary>
     public string UrlOf(int node) => _bed.Url(node);
 
+    /// <summary>Returns a node's DynamoDB endpoint.</summary>
+    public string DynamoDbUrlOf(int node) => _bed.DynamoDbUrl(node);
+
+    /// <summary>Returns a running node's process.</summary>
+    public ChildProcess ProcessOf(int node) => _processes[node]!;
+
     /// <summary>Starts an initial member or a joining node.</summary>
     public void Start(int node)
     {
@@ -90,9 +96,14 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>Kills a node's process.</summary>
     public async Task Kill(int node)
     {
-        var process = _processes[node]!;
-        await process.Kill();
-        await process.DisposeAsync();
+        await ProcessOf(node).Kill();
+        await Stop(node);
+    }
+
+    /// <summary>Stops a node gracefully.</summary>
+    public async Task Stop(int node)
+    {
+        await ProcessOf(node).DisposeAsync();
         _processes[node] = null;
     }
 
@@ -202,6 +213,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        // The data is discarded, so there is no reason to wait for the nodes to drain.
+        foreach (var process in _processes.OfType<ChildProcess>()) await process.Kill();
         foreach (var process in _processes.OfType<ChildProcess>()) await process.DisposeAsync();
         _http.Dispose();
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);

@@ -14,6 +14,9 @@ internal abstract class ServerGroup : ILoadTarget, IAsyncDisposable
         if (_processes.FirstOrDefault(static p => p.HasCrashed) is { } lost) throw lost.Lost();
     }
 
+    /// <summary>Returns a server's process, in the order of starting.</summary>
+    public ChildProcess ProcessOf(int server) => _processes[server];
+
     public async ValueTask DisposeAsync()
     {
         // A graceful stop would wait for a leadership transfer.

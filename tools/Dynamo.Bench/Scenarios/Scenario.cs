@@ -1,5 +1,6 @@
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
+using Dynamo.Bench.Scenarios.Availability;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Scenarios;
@@ -84,6 +85,14 @@ internal sealed record Scenario(
         new("dynamodb-pages", false, "Query and Scan in tables of 100,000 and 1,000,000 items", DynamoDbScenario.Pages)
         {
             Schedule = DynamoDbScenario.Schedule,
+        },
+        new(
+            "availability", false, "500 requests a second while nodes freeze, restart, crash and join, beside etcd",
+            AvailabilityScenario.Round)
+        {
+            SkipReason = static () => OperatingSystem.IsWindows() ? "availability requires POSIX signals." : null,
+            SkippedParts = AvailabilityScenario.SkippedParts,
+            Schedule = AvailabilityScenario.Schedule,
         },
         new(
             "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
@@ -213,6 +222,7 @@ internal sealed record Scenario(
         new("idle", Sample.Processors, 0.05),
         new(LinkedScenario.Shown, LinkedScenario.ShownMax, 1000),
         new(LinkedScenario.Back, LinkedScenario.Times, 2),
+        .. AvailabilityScenario.Limits,
         .. WatchScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,

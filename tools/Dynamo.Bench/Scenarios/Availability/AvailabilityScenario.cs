@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Processes;
+
+namespace Dynamo.Bench.Scenarios.Availability;
+
+/// <summary>Measures failures and tail latency at 500 requests a second while nodes freeze, restart and join.</summary>
+internal static class AvailabilityScenario
+{
+    private const string None = "none", Freeze = "freeze", Restart = "restart", Kill = "kill", Join = "join";
+    private const string Table = "table", Bucket = "bucket", Etcd = "etcd";
+    private const int DefaultItems = 50_000, Victim = 1, EtcdMembers = 3;
+
+    // Keeps etcd well below its default quota of 2 GB.
+    private const int MaxEtcdItems = 100_000;
+
+    public static readonly IReadOnlyList<string> Events = [None, Freeze, Restart, Kill, Join];
+    public static readonly IReadOnlyList<string> Targets = [Table, Bucket, Etcd];
+
+    /// <summary>The seconds are those without an event. A freeze lasts half as long, and a recovery a third.</summary>
+    public static readonly Schedule Schedule = new(Rounds: 1, Turns: 1, Seconds: 30, WarmUp: 60);
+
+    /// <summary>The paper's 300 ms, or 1 s where a starting node takes CPU time from the others.</summary>
+    public static IEnumerable<Limit> Limits =>
+        from target in (string[])[Table, Bucket]
+        from name in Events
+        select new Limit($"{target} {name}", EventRecord.P999, name is Restart or Kill ? 1000 : 300);
+
+    public static IEnumerable<string> SkippedParts(BenchEnvironment env) =>
+        env.Targets.Contains(Etcd) && !EtcdCluster.IsInstalled ? ["etcd is not on the PATH."] : [];
+
+    public static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        foreach (var target in env.Targets.Where(static target => target != Etcd || EtcdCluster.IsInstalled))
+        {
+            var own = env.Within(FormattableString.Invariant($"{DateTime.UtcNow:HHmmss}-{target}"));
+            await Console.Error.WriteLineAsync($"Loading the {target} cluster. Logs and timelines: {own.Logs}");
+            await foreach (var sample in target == Etcd ? OfEtcd(own, cancel) : OfNodes(own, target, cancel))
+                yield return sample;
+        }
+    }
+
+    private static async IAsyncEnumerable<Sample> OfNodes(
+        BenchEnvironment env, string target, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (isTable, joins) = (target == Table, env.Events.Count(static name => name == Join));
+        await using var fleet = await NodeFleet.Start(
+            env with { ServesDynamoDb = isTable }, env.Nodes, env.Engine, cancel, more: joins);
+        var nodes = Enumerable.Range(0, env.Nodes + joins)
+            .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
+        await using var load = new BalancedLoad(
+            isTable ? new TableWorkload() : new BucketWorkload(), nodes, env.Peers.Keys ?? DefaultItems);
+        var events = new ClusterEvents(env, fleet, load, cancel);
+        await events.WhenSafeToStop();
+        if (isTable) await load.Prepare(() => TableWorkload.CreateTable(nodes[0]), cancel);
+        else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
+        await load.Start(env.Nodes, cancel);
+        await Pause(env.WarmUp, cancel);
+
+        foreach (var name in env.Events)
+        {
+            await events.WhenSafeToStop();
+            if (name == Join) await events.StageJoin();
+            (int ExitCode, TimeSpan Duration) commit = default;
+            Func<Task>? action = name switch
+            {
+                Freeze => () => FreezeNode(env, load, Victim, fleet.ProcessOf(Victim), cancel),
+                Restart => events.RollingRestart,
+                Kill => () => events.KillAndRestart(Victim),
+                Join => async () => commit = await events.Commit(),
+                _ => null,
+            };
+            var sample = await Measure(env, load, $"{target} {name}", action, cancel);
+            if (commit.ExitCode != 0)
+                sample = sample with { Errors = new Dictionary<string, long>(sample.Errors) { ["failed commit"] = 1 } };
+            yield return name == Join
+                ? sample.With(("commit_exit_code", commit.ExitCode), ("commit_seconds", commit.Duration.TotalSeconds))
+                : sample;
+            fleet.CheckAlive();
+        }
+    }
+
+    private static async IAsyncEnumerable<Sample> OfEtcd(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        await using var etcd = await EtcdCluster.Start(env, EtcdMembers, cancel);
+        await using var load = new BalancedLoad(
+            new EtcdWorkload(), [.. etcd.Urls.Split(',').Select(static url => new Uri(url))],
+            Math.Min(env.Peers.Keys ?? DefaultItems, MaxEtcdItems));
+        await load.Start(EtcdMembers, cancel);
+
+        // etcd is compiled ahead of time, so only the load generator needs a warm-up.
+        await Pause(env.WarmUp / 4.0, cancel);
+        foreach (var name in env.Events.Where(static name => name is None or Freeze))
+        {
+            var leader = await etcd.Leader(cancel);
+            var sample = await Measure(
+                env, load, $"{Etcd} {name}",
+                name == Freeze ? () => FreezeNode(env, load, leader, etcd.ProcessOf(leader), cancel) : null, cancel);
+
+            // The baseline's failures are results, and do not fail the run.
+            yield return new Sample(
+                sample.Name,
+                [
+                    .. sample.Figures.Select(static figure => (figure.Key, figure.Value)),
+                    .. sample.Errors.Select(static error => ($"with {error.Key}", (double)error.Value)),
+                ]);
+            etcd.CheckAlive();
+        }
+    }
+
+    private static async Task<Sample> Measure(
+        BenchEnvironment env, BalancedLoad load, string name, Func<Task>? action, CancellationToken cancel)
+    {
+        var (began, cpu) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime);
+        var record = await load.Record(action is null ? () => Pause(env.Seconds, cancel) : Disturb, cancel);
+        var cores = (Environment.CpuUsage.TotalTime - cpu) / Stopwatch.GetElapsedTime(began);
+        load.Avoid(BalancedLoad.NoNode);
+        var file = FormattableString.Invariant($"{DateTime.UtcNow:HHmmss}-{name.Replace(' ', '-')}.csv");
+        await File.WriteAllLinesAsync(Path.Combine(env.Logs, file), record.ToCsv(), cancel);
+        return record.ToSample(name).With(("client_cores", cores));
+
+        // The first pause ensures that the requests in flight when the event begins are recorded.
+        async Task Disturb()
+        {
+            await Pause(1, cancel);
+            await action();
+            await Pause(env.Seconds / 3.0, cancel);
+        }
+    }
+
+    private static async Task FreezeNode(
+        BenchEnvironment env, BalancedLoad load, int node, ChildProcess process, CancellationToken cancel)
+    {
+        load.Avoid(node);
+        await Pause(1, cancel);
+        load.Note(node, "gets SIGSTOP");
+        await process.Freeze(TimeSpan.FromSeconds(env.Seconds / 2.0), cancel);
+        load.Note(node, "gets SIGCONT");
+    }
+
+    private static Task Pause(double seconds, CancellationToken cancel) =>
+        Task.Delay(TimeSpan.FromSeconds(seconds), cancel);
+}

@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+using Dynamo.Bench.Figures;
+
+namespace Dynamo.Bench.Scenarios.Availability;
+
+/// <summary>The outcome of one request.</summary>
+/// <param name="Due">The UTC time at which it was scheduled.</param>
+/// <param name="Lag">The time by which the load generator sent it late.</param>
+/// <param name="Latency">The time from <paramref name="Due"/> to the response or failure.</param>
+/// <param name="Error">The node, operation and error, or null on success.</param>
+/// <param name="HitKilledNode">Whether it failed at a killed node that was not ready again yet.</param>
+internal readonly record struct RequestOutcome(
+    DateTime Due, TimeSpan Lag, TimeSpan Latency, string? Error = null, bool HitKilledNode = false);
+
+/// <summary>The requests that were scheduled during one event. Thread-safe.</summary>
+internal sealed class EventRecord
+{
+    public const string P999 = "p999_ms";
+    private readonly ConcurrentQueue<RequestOutcome> _outcomes = new();
+    private readonly ConcurrentQueue<(DateTime At, string Text)> _notes = new();
+    private int _inFlight;
+
+    public bool HasRequestsInFlight => Volatile.Read(ref _inFlight) > 0;
+
+    public void Begin() => Interlocked.Increment(ref _inFlight);
+
+    public void End(RequestOutcome outcome)
+    {
+        _outcomes.Enqueue(outcome);
+        Interlocked.Decrement(ref _inFlight);
+    }
+
+    /// <summary>Adds a step of the event to the timeline.</summary>
+    public void Note(DateTime at, string text) => _notes.Enqueue((at, text));
+
+    /// <summary>Summarizes the event. The latencies include those of failed requests.</summary>
+    public Sample ToSample(string name)
+    {
+        double[] sorted = [.. _outcomes.Select(static o => o.Latency.TotalMilliseconds).Order()];
+        var errors = new SortedDictionary<string, long>(StringComparer.Ordinal);
+        foreach (var (error, count) in Errors(_outcomes.Where(static o => !o.HitKilledNode))) errors[error] = count;
+        var sample = new Sample(
+            name, ("requests", sorted.Length), ("failed", errors.Values.Sum()), ("p50_ms", Permille(500)),
+            ("p99_ms", Permille(990)), (P999, Permille(999)), ("max_ms", sorted[^1]),
+            ("client_max_lag_ms", _outcomes.Max(static o => o.Lag.TotalMilliseconds)));
+        var atKilledNode = _outcomes.Count(static o => o.HitKilledNode);
+        if (atKilledNode > 0) sample = sample.With(("failed_at_killed_node", atKilledNode));
+        return sample with { Errors = errors };
+
+        double Permille(long rank) => sorted[((rank * sorted.Length) - 1) / 1000];
+    }
+
+    /// <summary>Returns a CSV with one line for each second in which requests were scheduled.</summary>
+    public IEnumerable<string> ToCsv()
+    {
+        yield return "utc,requests,failed,max_ms,client_max_lag_ms,notes";
+        var notes = _notes.ToLookup(static note => Second(note.At), static note => note.Text);
+        foreach (var second in _outcomes.GroupBy(static o => Second(o.Due)).OrderBy(static group => group.Key))
+        {
+            var failed = second.Count(static o => o.Error is not null);
+            var max = second.Max(static o => o.Latency.TotalMilliseconds);
+            var lag = second.Max(static o => o.Lag.TotalMilliseconds);
+            var text = string.Join("; ", notes[second.Key].Concat(Errors(second).Select(e => $"{e.Value} {e.Key}")));
+            yield return FormattableString.Invariant(
+                $"{second.Key:HH:mm:ss},{second.Count()},{failed},{max:0},{lag:0},\"{text.Replace('"', '\'')}\"");
+        }
+    }
+
+    private static DateTime Second(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
+
+    private static IEnumerable<KeyValuePair<string, int>> Errors(IEnumerable<RequestOutcome> outcomes) =>
+        outcomes.Select(static o => o.Error).OfType<string>().CountBy(static error => error);
+}
