@@ -28,7 +28,7 @@ internal sealed class BenchCommand : RootCommand
 
         A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
         The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
-        The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60.
+        The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60; dynamodb-patterns to --keys 20000.
         The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
@@ -101,13 +101,13 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string> _engine = new Option<string>("--engine")
     {
-        Description = "Storage engine for compare.",
+        Description = "Storage engine for compare, availability and dynamodb-patterns.",
         DefaultValueFactory = static _ => "sqlite",
     }.AcceptOnlyFromAmong("sqlite", "memory", EnginesScenario.Persistence);
 
     private readonly Option<int> _nodes = new("--nodes")
     {
-        Description = "Nodes per cluster for compare: 3 to 9.",
+        Description = "Nodes per cluster for compare, availability and dynamodb-patterns: 3 to 9.",
         DefaultValueFactory = static _ => 3,
         HelpName = "N",
     };
@@ -126,6 +126,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly ListOption _events = new("--events", "events for availability", AvailabilityScenario.Events);
     private readonly ListOption _targets = new("--targets", "targets for availability", AvailabilityScenario.Targets);
+    private readonly ListOption _patterns = new("--patterns", "rows for dynamodb-patterns", PatternsScenario.Names);
 
     private readonly Option<int?> _keys = new("--keys")
     {
@@ -143,7 +144,7 @@ internal sealed class BenchCommand : RootCommand
         Option[] options =
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
-            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _keys, _node, _load, _tool,
+            _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _patterns, _keys, _node, _load, _tool,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -225,7 +226,7 @@ internal sealed class BenchCommand : RootCommand
         var workloads = CompareWorkload.Choose(parse.GetValue(_workloads), out var workloadError);
         var chart = parse.GetValue(_chart);
         error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
-        error ??= _events.Check(parse) ?? _targets.Check(parse);
+        error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _patterns.Check(parse);
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -247,6 +248,7 @@ internal sealed class BenchCommand : RootCommand
             Peers = peers,
             Events = _events.Selected(parse),
             Targets = _targets.Selected(parse),
+            Patterns = _patterns.Selected(parse),
             Engine = parse.GetRequiredValue(_engine),
             Nodes = nodes,
             Workloads = [.. workloads.Select(workload => workload.WithKeys(peers.Keys))],

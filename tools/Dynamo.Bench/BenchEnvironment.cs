@@ -62,13 +62,16 @@ internal sealed record BenchEnvironment
     /// <summary>The stores that the availability scenario measures.</summary>
     public IReadOnlyList<string> Targets { get; init; } = [];
 
+    /// <summary>The access patterns of the dynamodb-patterns scenario.</summary>
+    public IReadOnlyList<string> Patterns { get; init; } = [];
+
     /// <summary>The workloads of the compare scenario.</summary>
     public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 
-    /// <summary>The storage engine of the compare scenario.</summary>
+    /// <summary>The storage engine, in the scenarios that let the user choose it.</summary>
     public string Engine { get; init; } = "sqlite";
 
-    /// <summary>The size of each cluster in the compare scenario.</summary>
+    /// <summary>The size of each cluster, in the scenarios that let the user choose it.</summary>
     public int Nodes { get; init; } = 3;
 
     /// <summary>Additional settings for every node, each as <c>path=value</c>.</summary>

@@ -52,13 +52,12 @@ internal sealed record Sample(string Name, IReadOnlyDictionary<string, double> F
         return new Sample(name, Sorted([.. figures]), counts.Errors);
     }
 
-    /// <summary>Formats the sample as a progress line.</summary>
+    /// <summary>Formats the sample as a progress line, followed by one line for each kind of error.</summary>
     public override string ToString() => string.Join(", ", (string[])
     [
         Name, .. Figures.Where(static f => !f.Key.StartsWith("all_", StringComparison.Ordinal) || f.Key == AllP999)
             .Select(static f => FormattableString.Invariant($"{f.Key} {f.Value:0.###}")),
-        .. Errors.Select(static e => $"{e.Value} {e.Key}"),
-    ]);
+    ]) + string.Concat(Errors.Select(static e => $"\n    {e.Value} {e.Key}"));
 
     /// <summary>Returns a copy with additional metrics.</summary>
     public Sample With(params ReadOnlySpan<(string Name, double Value)> figures) =>

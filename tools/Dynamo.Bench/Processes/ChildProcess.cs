@@ -98,10 +98,11 @@ internal sealed class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>Kills the process.</summary>
-    public async Task Kill()
+    /// <remarks>.NET suspends a process while it searches for its children, which is unlike a crash.</remarks>
+    public async Task Kill(bool includeChildren = true)
     {
         _isEnding = true;
-        await _process.Kill(includeChildren: true);
+        await _process.Kill(includeChildren);
     }
 
     /// <summary>Stops the process by closing its input and signalling it, and kills it if that fails.</summary>

@@ -96,7 +96,7 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>Kills a node's process.</summary>
     public async Task Kill(int node)
     {
-        await ProcessOf(node).Kill();
+        await ProcessOf(node).Kill(includeChildren: false);
         await Stop(node);
     }
 

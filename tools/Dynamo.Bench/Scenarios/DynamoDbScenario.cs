@@ -7,7 +7,7 @@ namespace Dynamo.Bench.Scenarios;
 /// <summary>Measures the DynamoDB API with items of 1 KB, three durable replicas and 64 requests in flight.</summary>
 internal static class DynamoDbScenario
 {
-    /// <summary>The schedule of both parts.</summary>
+    /// <summary>The schedule of all dynamodb scenarios.</summary>
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 3, Seconds: 4, WarmUp: 60);
 
     private const int Nodes = 3, DefaultItems = 10_000, LargeTable = 1_000_000, ItemsPerQuery = 100;

@@ -87,6 +87,13 @@ internal sealed record Scenario(
             Schedule = DynamoDbScenario.Schedule,
         },
         new(
+            "dynamodb-patterns", false, "index queries, small scans, a hot item, inserts, batches and table changes",
+            PatternsScenario.Round)
+        {
+            ComparesBuilds = true,
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new(
             "availability", false, "500 requests a second while nodes freeze, restart, crash and join, beside etcd",
             AvailabilityScenario.Round)
         {
@@ -209,6 +216,7 @@ internal sealed record Scenario(
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
+        .. PatternsScenario.Comparisons,
         .. WatchScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
@@ -223,6 +231,7 @@ internal sealed record Scenario(
         new(LinkedScenario.Shown, LinkedScenario.ShownMax, 1000),
         new(LinkedScenario.Back, LinkedScenario.Times, 2),
         .. AvailabilityScenario.Limits,
+        PatternsScenario.Limit,
         .. WatchScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
