@@ -5,7 +5,7 @@ namespace Dynamo.Core;
 internal interface IRowScanner
 {
     /// <inheritdoc cref="RowScans.ScanAll"/>
-    IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(PartitionId partition, Key after, int limit);
+    IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(PartitionId partition, Key after, int limit, int? valueBytes);
 
     /// <inheritdoc cref="RowScans.ScanBetween"/>
     List<(Key Key, StoredRecord? Stored)> ScanBetween(PartitionId partition, RowBounds bounds, int limit, int? valueBytes);
@@ -29,10 +29,10 @@ internal static class RowScans
     private const int MaxKeysPerCall = 128;
 
     /// <summary>Returns a page of a partition's keys in order, each with its record if that is cheap to read.</summary>
-    /// <remarks>Corrupt records are not skipped. They are null, like large ones, and must be read singly.</remarks>
+    /// <remarks>Corrupt records and large values are treated as in <see cref="ScanBetween"/>.</remarks>
     public static IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(
-        this INodeStore store, PartitionId partition, Key after, int limit) => store is IRowScanner scanner
-        ? scanner.ScanAll(partition, after, limit)
+        this INodeStore store, PartitionId partition, Key after, int limit, int? valueBytes) => store is IRowScanner scanner
+        ? scanner.ScanAll(partition, after, limit, valueBytes)
         : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
 
     /// <summary>Returns the keys within some bounds in order, each with its record, or null if it must be read singly.</summary>

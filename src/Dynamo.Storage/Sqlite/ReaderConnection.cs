@@ -65,16 +65,6 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
             if (isIntact && Rows.TryReadVerifiedRecord(row, 2, bodies, out var stored)) yield return (key, stored);
     }
 
-    /// <summary>Returns keys in order with their records, or with null if the record is large or corrupt.</summary>
-    public IEnumerable<(Key Key, StoredRecord? Item)> SmallRecords(PartitionId partition, KeyRange range, CorruptKeys corruptKeys)
-    {
-        foreach (var (key, row, isIntact) in ScanRecords(partition, range, corruptKeys))
-        {
-            var isSmall = isIntact && row.NumberOrNull(7) is null;
-            yield return (key, isSmall && Rows.TryReadVerifiedRecord(row, 2, bodies: null, out var stored) ? stored : null);
-        }
-    }
-
     /// <summary>Returns the rows of a range as <see cref="RowScans.ScanBetween"/> does.</summary>
     /// <remarks>It takes large values from the row cache, but adds none, so that a long scan evicts nothing.</remarks>
     public IEnumerable<(Key Key, StoredRecord? Item)> RecordsIn(

@@ -2,14 +2,20 @@ using Dynamo.Core;
 
 namespace Dynamo.Storage;
 
-// The scan behind range reads.
+// The scans behind range reads and the pages that voters exchange.
 public sealed partial class SqliteEngine
 {
-    // The records of the redo log are left to single reads, which mostly find them in the row cache.
+    IReadOnlyList<(Key Key, StoredRecord? Stored)> IRowScanner.ScanAll(
+        PartitionId partition, Key after, int limit, int? valueBytes) =>
+        ScanRange(partition, new KeyRange(null, after), limit, valueBytes);
+
     List<(Key Key, StoredRecord? Stored)> IRowScanner.ScanBetween(
-        PartitionId partition, RowBounds bounds, int limit, int? valueBytes)
+        PartitionId partition, RowBounds bounds, int limit, int? valueBytes) =>
+        ScanRange(partition, KeyRange.Between(bounds), limit, valueBytes);
+
+    // The records of the redo log are left to single reads, which mostly find them in the row cache.
+    private List<(Key, StoredRecord?)> ScanRange(PartitionId partition, KeyRange range, int limit, int? valueBytes)
     {
-        var range = KeyRange.Between(bounds);
         var pending = PendingRecords(partition, range);
         var logged = _memtable.Keys(partition, range, (long)limit + pending.Count)
             .ConvertAll(static row => (row.Key, (StoredRecord?)null));

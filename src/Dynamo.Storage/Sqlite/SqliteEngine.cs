@@ -210,17 +210,6 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         }
     }
 
-    // The records of the redo log are few, and are left to single reads.
-    IReadOnlyList<(Key Key, StoredRecord? Stored)> IRowScanner.ScanAll(PartitionId partition, Key after, int limit)
-    {
-        var range = new KeyRange(null, after);
-        var pending = PendingRecords(partition, range);
-        List<(Key, StoredRecord?)> logged =
-            [.. _memtable.Keys(partition, range, (long)limit + pending.Count).Select(static row => (row.Key, (StoredRecord?)null))];
-        return ScanRecords((reader, corrupt) => MergedPage.Of<StoredRecord?, (Key, StoredRecord?)>(
-            MergedPage.UnionByKey(logged, reader.SmallRecords(partition, range, corrupt)), pending, limit, MergeOrNull));
-    }
-
     public IReadOnlyList<PartitionId> Partitions()
     {
         var added = new HashSet<PartitionId>();

@@ -50,7 +50,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     /// <remarks>A corrupt row is reported as damage, and appears as <see cref="ConsistentRow.None"/>.</remarks>
     public RowPage? Scan(Key? after, bool withValues = false)
     {
-        if (ScanStore(after) is not { } scanned) return null;
+        if (ScanStore(after, withValues ? MaxReplyBytes : null) is not { } scanned) return null;
 
         var (rows, bytes) = (new List<(Key Key, ConsistentRow Row)>(scanned.Count), 0L);
         foreach (var (key, stored) in scanned)
@@ -153,9 +153,9 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     public List<(Key Key, StoredRecord? Stored)>? ScanBetween(RowBounds bounds, int limit, int? valueBytes) =>
         CheckedScan(() => node.Store.ScanBetween(Partition, bounds, limit, valueBytes));
 
-    /// <summary>Returns the next keys, each with its record unless that is large or corrupt; null if the store fails.</summary>
+    /// <summary>Returns the next keys, as <see cref="RowScans.ScanAll"/> does, or null if the store fails.</summary>
     /// <remarks>A page with fewer than <see cref="PageSize"/> rows is the last.</remarks>
-    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after) => CheckedScan(() =>
+    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after, int? valueBytes = null) => CheckedScan(() =>
     {
         var (prefix, rows) = (TypedBucket.OfType(group.Id.Type), new List<(Key Key, StoredRecord? Stored)>());
         after ??= Key.Bound(prefix, [0]);
@@ -163,7 +163,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         // The buckets of a type are adjacent in key order.
         while (rows.Count < PageSize)
         {
-            var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count);
+            var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count, valueBytes);
             rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
             if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
         }
