@@ -160,6 +160,14 @@ groups:
         annotations:
           summary: "Consensus groups on {{ $labels.instance }} are not recovering, and may have lost their majority."
           runbook: docs/operations/alerts.md#alert-consistent-groups-stuck
+      - alert: DynamoInvariantViolated
+        expr: dynamo_invariant_violations > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has violated a consensus invariant, and has stopped voting on some keys."
+          runbook: docs/operations/alerts.md#alert-invariant-violated
       - alert: DynamoTransactionsStalled
         expr: dynamo_transactions_stalled > 0
         for: 2m

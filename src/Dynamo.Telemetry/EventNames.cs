@@ -17,6 +17,7 @@ public static class EventNames
     /// <summary>The node's clock has stepped forward to follow the system clock.</summary>
     public const string ClockStepped = "clock_stepped";
     public const string NodeMoved = "node_moved";
+    public const string InvariantViolated = "invariant_violated";
     public const string StoreFailed = "store_failed";
     public const string StoreRolledBack = "store_rolled_back";
     public const string StoreRecovered = "store_recovered";

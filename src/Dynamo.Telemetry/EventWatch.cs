@@ -62,6 +62,12 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 log(new NodeEvent(EventLevel.Info, EventNames.RecordMended, "dynamo.store",
                     "A corrupt record was replaced with a valid copy.", ("node", node), ("partition", mended.Partition.Index)));
                 break;
+            case Observation.InvariantViolated violation:
+                log(new NodeEvent(EventLevel.Error, EventNames.InvariantViolated, "dynamo.node",
+                    $"A consensus invariant was violated: {violation.Invariant} The node does not vote on the "
+                    + "quarantined keys until it is restarted. Keep this log and report the bug.",
+                    ("node", node), ("quarantined", violation.Quarantined)));
+                break;
             case Observation.StoreRolledBack rollback:
                 log(new NodeEvent(EventLevel.Error, EventNames.StoreRolledBack, "dynamo.store",
                     $"The data directory is an earlier copy: {rollback.Witness} knows a later state of it. The node refills and "

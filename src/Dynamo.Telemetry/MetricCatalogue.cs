@@ -86,6 +86,8 @@ public static class MetricCatalogue
         Gauge("dynamo_transfers_left", "Transfers that this node has yet to complete for a ring change.", static node => node.TransfersLeft),
         Gauge("dynamo_consistent_groups_unsettled", "Partitions of consistent types whose voters are changing, or need to.",
             static node => node.GroupsUnsettled),
+        Gauge("dynamo_invariant_violations", "Violations of consensus invariants since the node started.",
+            static node => node.InvariantViolations),
         new("dynamo_transactions_total", MetricKind.Counter, "",
             "Multi-key transactions that were decided, by outcome.",
             static node =>

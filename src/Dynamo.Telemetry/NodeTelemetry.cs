@@ -200,6 +200,7 @@ public sealed class NodeTelemetry : IDisposable
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
                 GroupsUnsettled = _counters.GroupsUnsettled,
+                InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,
                 Watches = _counters.Watches,
                 ClocksAhead = _counters.ClocksAhead.Where(clock => reading.Peers.ContainsKey(clock.Key.Name))

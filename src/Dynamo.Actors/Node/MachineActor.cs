@@ -129,6 +129,12 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         Finish(now);
     }
 
+    protected override void PreRestart(Exception reason, object message)
+    {
+        if (reason is InvariantException violation) machine.OnInvariantViolated(violation);
+        base.PreRestart(reason, message);
+    }
+
     protected override void PostStop()
     {
         _timer?.Dispose();

@@ -210,6 +210,7 @@ internal static class StatusActions
         var refilling = rows.Where(static r => r.Report?["refilling"]?.ToString() == "true").Select(static r => r.Member.Name);
         actions.AddRange(SafetyActions.Remaining(problems, [.. explained], refilling));
         if (TransactionNotes.Stalled(rows.Select(static r => r.Report)) is { } stalled) actions.Add(stalled);
+        actions.AddRange(InvariantNotes.Actions(rows.Select(static r => r.Report)));
         if (rows.Select(static r => Text(r.Report?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
             actions.Add($"{link} See 'dynamo link' for details.");
         var hints = rows.Sum(static r => (r.Report?["hints"] as JsonObject)?.Sum(static h => Number(h.Value) ?? 0) ?? 0);

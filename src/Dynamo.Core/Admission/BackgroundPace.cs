@@ -28,15 +28,19 @@ public sealed class BackgroundPace
     private Instant _windowStart;
     private int _samples, _slowSamples;
     private bool _isStoreBehind;
+    private double _share = 1;
 
     /// <summary>Creates a throttle that starts at the full rate.</summary>
     public BackgroundPace(NodeSettings settings) => _settings = settings;
 
     /// <summary>The fraction of its configured rate that background work may use, <see cref="Floor"/> to 1.</summary>
-    public double Share { get; private set; } = 1;
+    public double Share => Math.Min(_share, Limit);
+
+    /// <summary>An upper bound on <see cref="Share"/> from load that these requests do not show.</summary>
+    internal double Limit { get; set; } = 1;
 
     /// <summary>The time at which to call <see cref="OnTime"/> if no request arrives.</summary>
-    public Instant Deadline => Share < 1 ? _windowStart + (Window * 2) : Instant.Never;
+    public Instant Deadline => _share < 1 ? _windowStart + (Window * 2) : Instant.Never;
 
     /// <summary>Records the queueing delay of a client request.</summary>
     /// <param name="lag">The delay; see <see cref="AdmissionControl.OnLag"/>.</param>
@@ -53,7 +57,7 @@ public sealed class BackgroundPace
     /// <summary>Raises the fraction for each window that has passed without requests.</summary>
     public void OnTime(Instant now)
     {
-        while (Share < 1 && now - _windowStart >= Window * 2) EndWindow(_windowStart + Window);
+        while (_share < 1 && now - _windowStart >= Window * 2) EndWindow(_windowStart + Window);
     }
 
     private void EndWindow(Instant now)
@@ -61,8 +65,8 @@ public sealed class BackgroundPace
         var isBusy = _samples > Asked * Math.Max((now - _windowStart).TotalSeconds, Window.TotalSeconds);
         var ceiling = isBusy ? WhileAsked : 1;
         // Back off if more than 2% of requests were delayed, since latency targets are set at higher percentiles.
-        Share = _isStoreBehind || _slowSamples * 50 > _samples
-            ? Math.Clamp(Share / 2, Floor, ceiling) : Math.Min(ceiling, Share + IncreaseStep);
+        _share = _isStoreBehind || _slowSamples * 50 > _samples
+            ? Math.Clamp(_share / 2, Floor, ceiling) : Math.Min(ceiling, _share + IncreaseStep);
         _windowStart = now;
         _samples = _slowSamples = 0;
         _isStoreBehind = false;

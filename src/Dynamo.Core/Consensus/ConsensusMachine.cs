@@ -35,8 +35,13 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
     public Func<TimeSpan> MonotonicTime { init => _node.MonotonicTime = value; }
 
+    /// <summary>The node's quarantine, which a state machine passes on to its successor.</summary>
+    public Quarantine Quarantine { init => _node.Quarantine = value; }
+
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
+
+    public void OnInvariantViolated(InvariantException violation) => _node.Quarantine.Add(_node.Scope, violation);
 
     public void OnView(ClusterView view, Instant now, Effects effects)
     {
@@ -58,10 +63,18 @@ internal sealed class ConsensusMachine : INodeMachine
 
     private void Route(NodeId from, Message message)
     {
+        _node.OnMessageFrom(from);
+        _node.Scope = new StepScope(Group: null, IsRequest: message.Describe().Has(MessageTraits.Request));
+
+        // Reads count as load too. The acceptor reports the votes that wait for the store.
+        if (_node.Scope.IsRequest && message is not (IConsensusResponse or PaxosAccept or PaxosPrepare))
+            _node.Budget.OnVote(TimeSpan.Zero);
         switch (message)
         {
             case IConsensusResponse response:
-                _node.Scheduler.Find(response.Id)?.OnResponse(from, message);
+                if (_node.Scheduler.Find(response.Id) is not { } task) break;
+                _node.Scope = task.Scope;
+                task.OnResponse(from, message);
                 break;
             case ConsistentCall call:
                 OnCall(from, call);
@@ -75,6 +88,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case PaxosPrepare prepare when GroupForVote(from, prepare.Id, prepare.Key) is { } group:
                 group.Acceptor.OnPrepare(from, prepare);
                 break;
+            case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
+                group.Proposer.OnBallotRequest(from, request);
+                break;
             case RangeCheck check:
                 RangeRead.OnCheck(_node, _groups.Find(check.Partition), from, check);
                 break;
@@ -83,6 +99,7 @@ internal sealed class ConsensusMachine : INodeMachine
                 _node.Send(from, new VersionAgeReply(get.Id, age));
                 break;
             case IGroupMessage addressed:
+                _node.Scope = new StepScope(addressed.Group);
                 _groups.Find(addressed.Group)?.OnMessage(from, message);
                 break;
             default:
@@ -117,6 +134,14 @@ internal sealed class ConsensusMachine : INodeMachine
     {
         _node.Now = now;
         _node.Effects = effects;
+        _node.Scope = default;
+        if (_node.Quarantine.TakeUnreported() is { } violation)
+        {
+            // The operations in flight are lost with the memory, which the failed step may have left inconsistent.
+            effects.Observe(violation);
+            effects.Send(_node.Self, new PeerDisconnected(_node.Self));
+            if (_node.Guard is not null) BeginAsVoter();
+        }
 
         // The store discards pending writes before it reports their failure.
         var failures = _node.Store.FailedTransactions;
@@ -144,6 +169,7 @@ internal sealed class ConsensusMachine : INodeMachine
         {
             View = old.View,
             Guard = old.Guard,
+            Quarantine = old.Quarantine,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,
             MonotonicTime = old.MonotonicTime,
@@ -173,13 +199,21 @@ internal sealed class ConsensusMachine : INodeMachine
         if (call.Operation.IsWrite && !_tickets.TryUse(from, call.Ticket)) return;
 
         var pending = new PendingOperation(from, call, _node.Now + call.Remaining);
-        if (_groups.Find(call.Key) is { } group) group.Proposer.Start(call.Key, pending);
+        if (GroupOf(call.Key) is { } group) group.Proposer.Start(call.Key, pending);
         else pending.Respond(_node, CallStatus.NotVoter);
+    }
+
+    // Makes a key the subject of the step. Returns null if this node takes no part in it.
+    private ConsensusGroup? GroupOf(Key key)
+    {
+        if (_node.Quarantine.Contains(key) || _groups.Find(key) is not { } group) return null;
+        _node.Scope = new StepScope(group.Id, key, IsRequest: true);
+        return group;
     }
 
     private ConsensusGroup? GroupForVote(NodeId from, RequestId id, Key key)
     {
-        var group = _groups.Find(key);
+        var group = GroupOf(key);
         if (group is null) _node.Send(from, PaxosReply.Abstention(id));
         return group;
     }

@@ -4,9 +4,12 @@ namespace Dynamo.Core;
 /// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
 internal sealed class ConsensusNode
 {
-    private const int MaxReconfigurations = 32, MaxBackgroundRounds = 256;
+    private const int MaxReconfigurations = 32, MaxMoves = 2, MaxBackgroundRounds = 256;
 
-    private readonly Dictionary<WriteId, Action?> _pendingWrites = [];
+    private readonly Dictionary<WriteId, (Action? OnDurable, StepScope Scope)> _pendingWrites = [];
+
+    // The time of the first request to each peer since its last message.
+    private readonly Dictionary<NodeId, Instant> _silentSince = [];
     private readonly Prng _random;
     private ulong _lastWriteId;
 
@@ -24,6 +27,8 @@ internal sealed class ConsensusNode
         RowThrottle = new RowThrottle(this);
         Stalled = new StalledRows(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
+        Moves = new ConcurrencyLimit(this, MaxMoves);
+        Budget = new BackgroundBudget(this);
     }
 
     public NodeId Self { get; }
@@ -68,6 +73,16 @@ internal sealed class ConsensusNode
     /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
     public ConcurrencyLimit Reconfigurations { get; }
 
+    /// <summary>The limit on groups that this node has moved to new owners, and whose voters are copying.</summary>
+    public ConcurrencyLimit Moves { get; }
+
+    public BackgroundBudget Budget { get; }
+
+    public Quarantine Quarantine { get; set; } = new();
+
+    /// <summary>The subject of the current step, which the tasks and writes that it starts inherit.</summary>
+    public StepScope Scope { get; set; }
+
     /// <summary>The number of queued rounds that no client waits for.</summary>
     public int BackgroundRounds { get; set; }
 
@@ -106,7 +121,7 @@ internal sealed class ConsensusNode
     public void Write(IReadOnlyList<StoreChange> changes, Action? onDurable = null)
     {
         var id = new WriteId(++_lastWriteId);
-        _pendingWrites.Add(id, onDurable);
+        _pendingWrites.Add(id, (onDurable, Scope));
         Effects.Write(id, changes);
         if (changes.Count > 0) Guard?.OnStoreChanged();
     }
@@ -125,7 +140,24 @@ internal sealed class ConsensusNode
     public void ReportToWatchers(Key key) => Changes.Note(key, new WriteId(_lastWriteId + 1));
 
     /// <summary>Ends a write. Returns false if it was started before the last failure.</summary>
-    public bool TryComplete(WriteId id, out Action? onDurable) => _pendingWrites.Remove(id, out onDurable);
+    public bool TryComplete(WriteId id, out Action? onDurable)
+    {
+        var isPending = _pendingWrites.Remove(id, out var write);
+        onDurable = write.OnDurable;
+        Scope = write.Scope;
+        return isPending;
+    }
+
+    /// <summary>Notes a request to which a healthy peer responds without waiting for its disk.</summary>
+    public void ExpectResponse(NodeId peer)
+    {
+        if (SilenceOf(peer) is null) _silentSince[peer] = Now;
+    }
+
+    public void OnMessageFrom(NodeId peer) => _silentSince.Remove(peer);
+
+    /// <summary>Returns whether a peer has owed a response, and sent nothing, for the hedge delay.</summary>
+    public bool IsSuspect(NodeId peer) => SilenceOf(peer) is { } time && time >= View.HedgeDelayTo(peer, Settings);
 
     /// <summary>Returns whether to send to a node. The view does not track nodes that have left both rings.</summary>
     public bool IsReachable(NodeId node) =>
@@ -149,7 +181,7 @@ internal sealed class ConsensusNode
 
     /// <summary>Returns the time after which a voter counts as slow, if there is an alternative to waiting.</summary>
     public TimeSpan HedgeDelay(GroupConfiguration configuration) =>
-        (Settings.ReplicaTimeout / 10) + RoundTripTo(configuration);
+        View.HedgeDelayTo(View.Ways.IsEmpty ? Self : configuration.Nodes.MaxBy(View.WayTo), Settings);
 
     /// <summary>Returns a random delay that doubles with each failure, from half its limit to the limit.</summary>
     public TimeSpan Backoff(int failures, TimeSpan first, TimeSpan max) =>
@@ -157,6 +189,10 @@ internal sealed class ConsensusNode
 
     /// <summary>Returns a random time between half of a delay and all of it.</summary>
     public TimeSpan Jitter(TimeSpan delay) => delay * ((512 + _random.Below(512)) / 1024.0);
+
+    // The request may have been lost, and a suspect gets no more reads, so a silence is forgotten after a while.
+    private TimeSpan? SilenceOf(NodeId peer) =>
+        _silentSince.TryGetValue(peer, out var since) && Now - since < Settings.ReplicaTimeout * 4 ? Now - since : null;
 
     private TimeSpan RoundTripTo(GroupConfiguration configuration) =>
         View.Ways.IsEmpty ? TimeSpan.Zero : configuration.Voters.Max(voter => View.WayTo(voter.Node));

@@ -48,9 +48,7 @@ internal sealed class ConsensusScheduler(ulong entropy)
         foreach (var task in due)
         {
             // An earlier task may have stopped or postponed this one.
-            if (task.DueAt > now) continue;
-            task.DueAt = Instant.Never;
-            task.OnTimer();
+            if (task.DueAt <= now) task.RunTimer();
         }
     }
 

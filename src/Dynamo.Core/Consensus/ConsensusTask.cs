@@ -11,7 +11,17 @@ internal abstract class ConsensusTask(ConsensusNode node)
     /// <summary>The time of the task's earliest entry in the scheduler's queue.</summary>
     public Instant QueuedAt { get; set; } = Instant.Never;
 
-    protected ConsensusNode Node => node;
+    /// <summary>The subject of the step that created the task.</summary>
+    public StepScope Scope { get; } = node.Scope;
+
+    protected ConsensusNode Node { get; } = node;
+
+    public void RunTimer()
+    {
+        Node.Scope = Scope;
+        DueAt = Instant.Never;
+        OnTimer();
+    }
 
     public abstract void OnTimer();
 
@@ -28,9 +38,9 @@ internal abstract class ConsensusTask(ConsensusNode node)
     }
 
     /// <summary>Sets the timer, replacing its previous time.</summary>
-    public void WakeAt(Instant at) => node.Scheduler.SetTimer(this, at);
+    public void WakeAt(Instant at) => Node.Scheduler.SetTimer(this, at);
 
-    public void WakeAfter(TimeSpan delay) => WakeAt(node.Now + delay);
+    public void WakeAfter(TimeSpan delay) => WakeAt(Node.Now + delay);
 
     /// <summary>Sets the timer unless it is already due earlier.</summary>
     public void WakeBy(Instant at) => WakeAt(Instant.Min(at, DueAt));
@@ -39,12 +49,12 @@ internal abstract class ConsensusTask(ConsensusNode node)
     protected RequestId NewRequest()
     {
         ForgetRequest();
-        return _request = node.Scheduler.Register(this);
+        return _request = Node.Scheduler.Register(this);
     }
 
     protected void ForgetRequest()
     {
-        if (_request != RequestId.None) node.Scheduler.Unregister(_request);
+        if (_request != RequestId.None) Node.Scheduler.Unregister(_request);
         _request = RequestId.None;
     }
 }

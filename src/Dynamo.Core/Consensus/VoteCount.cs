@@ -6,8 +6,7 @@ namespace Dynamo.Core;
 internal struct VoteCount(GroupConfiguration configuration)
 {
     // One bit per voter index.
-    private uint _awaited, _granted;
-    private int _passed;
+    private uint _awaited, _granted, _passed;
 
     public readonly bool HasMajority => BitOperations.PopCount(_granted) >= configuration.Majority;
 
@@ -21,18 +20,26 @@ internal struct VoteCount(GroupConfiguration configuration)
     /// <summary>Notes that the request was sent to the voter with this index.</summary>
     public void Expect(int voter) => _awaited |= 1u << voter;
 
+    public bool HasRejection { readonly get; private set; }
+
     /// <summary>Whether <see cref="ExpectNext"/> has passed all other voters.</summary>
-    public readonly bool IsExhausted => _passed == configuration.Voters.Length - 1;
+    public readonly bool IsExhausted => BitOperations.PopCount(_passed) == configuration.Voters.Length - 1;
 
     /// <summary>Returns the next reachable voter after a node's own index, whose response is then awaited.</summary>
+    /// <remarks>Suspect voters come last.</remarks>
     public NodeId? ExpectNext(ConsensusNode node, int ownIndex)
     {
-        while (!IsExhausted)
+        var count = configuration.Voters.Length;
+        for (var step = 1; step < 2 * count; step++)
         {
-            var index = (ownIndex + ++_passed) % configuration.Voters.Length;
-            if (!node.IsReachable(configuration.Voters[index].Node)) continue;
+            var index = (ownIndex + step) % count;
+            var voter = configuration.Voters[index].Node;
+            if (index == ownIndex || (_passed & (1u << index)) != 0 || (step < count && node.IsSuspect(voter))) continue;
+            _passed |= 1u << index;
+            if (!node.IsReachable(voter)) continue;
             Expect(index);
-            return configuration.Voters[index].Node;
+            node.ExpectResponse(voter);
+            return voter;
         }
 
         return null;
@@ -45,6 +52,7 @@ internal struct VoteCount(GroupConfiguration configuration)
         if ((_awaited & bit) == 0) return false;
         _awaited &= ~bit;
         if (isGranted) _granted |= bit;
+        else HasRejection = true;
         return true;
     }
 }

@@ -5,11 +5,17 @@ namespace Dynamo.Core;
 /// The failure detector needs seconds, and every write sent to a dead voter in that time has an unknown outcome.
 /// An entry expires, because the notice that caused it may have been a late copy.
 /// </remarks>
-internal sealed class VoterAvailability(NodeSettings settings)
+internal sealed class VoterAvailability(CoordinatingNode node)
 {
     private const int ReplicaTimeoutsToAvoid = 10;
 
     private readonly Dictionary<NodeId, (Instant Until, bool IsStopping)> _avoided = [];
+    private readonly VoterProbes _probes = new(node);
+
+    /// <inheritdoc cref="VoterProbes.Send"/>
+    public void Probe(NodeId voter, Instant now, Effects effects) => _probes.Send(voter, now, effects);
+
+    public void OnProbeReply(NodeId voter, ConsistentReply reply, Instant now) => _probes.OnReply(voter, reply, now);
 
     /// <summary>Notes that a voter is about to stop, so that it gets no more calls.</summary>
     public void OnStopping(NodeId voter, Instant now) => _avoided[voter] = (ExpiryFrom(now), true);
@@ -20,9 +26,12 @@ internal sealed class VoterAvailability(NodeSettings settings)
     /// <summary>Forgets what was known about a voter's previous process.</summary>
     public void OnRestarted(NodeId voter) => _avoided.Remove(voter);
 
-    public bool IsStopping(NodeId voter, Instant now) => IsAvoided(voter, now) && _avoided[voter].IsStopping;
+    public bool IsStopping(NodeId voter, Instant now) => HasEntry(voter, now) && _avoided[voter].IsStopping;
 
-    public bool IsAvoided(NodeId voter, Instant now) => _avoided.TryGetValue(voter, out var entry) && now < entry.Until;
+    /// <summary>Returns whether a voter is stopping, disconnected or suspect.</summary>
+    public bool IsAvoided(NodeId voter, Instant now) => HasEntry(voter, now) || _probes.IsSuspect(voter, now);
 
-    private Instant ExpiryFrom(Instant now) => now + (settings.ReplicaTimeout * ReplicaTimeoutsToAvoid);
+    private bool HasEntry(NodeId voter, Instant now) => _avoided.TryGetValue(voter, out var entry) && now < entry.Until;
+
+    private Instant ExpiryFrom(Instant now) => now + (node.Settings.ReplicaTimeout * ReplicaTimeoutsToAvoid);
 }

@@ -132,6 +132,18 @@ public sealed class Coordinator : INodeMachine
                 // A write without a session cannot take effect, so it may go to the next owner if there is no response.
                 _node.Tickets.SetSession(lost.Node, 0);
                 _node.Voters.OnDisconnected(lost.Node, now);
+                foreach (var calls in _inFlight.Values.OfType<InFlightCalls>().ToList())
+                {
+                    calls.OnDisconnected(lost.Node, now, effects);
+                    Advance(calls, now, effects);
+                }
+
+                break;
+            case ConsistentReply reply when reply.Id == RequestId.None:
+                _node.Voters.OnProbeReply(from, reply, now);
+                break;
+            case VoterLoad load:
+                Background.Limit = load.BackgroundShare;
                 break;
             case NodeStopping notice:
                 _node.Tickets.SetSession(from, 0);

@@ -26,6 +26,11 @@ internal interface INodeMachine
     {
     }
 
+    /// <summary>Notes that the current input has failed. The host then drops its effects and reports the fault.</summary>
+    void OnInvariantViolated(InvariantException violation)
+    {
+    }
+
     /// <summary>Advances the time and does the work that is due.</summary>
     void OnTime(Instant now, Effects effects);
 

@@ -51,6 +51,9 @@ public sealed class NodeCounters
     /// <inheritdoc cref="Observation.GroupsUnsettled"/>
     internal int GroupsUnsettled { get; private set; }
 
+    /// <summary>The number of consensus invariants that have been violated since the node started.</summary>
+    internal int InvariantViolations { get; private set; }
+
     /// <summary>The counters and gauges of transactions.</summary>
     internal TransactionCounts Transactions { get; private set; }
 
@@ -88,6 +91,9 @@ public sealed class NodeCounters
                 break;
             case Observation.TransfersLeft left:
                 TransfersLeft = left.Pairs;
+                break;
+            case Observation.InvariantViolated:
+                InvariantViolations++;
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;

@@ -39,6 +39,9 @@ public abstract record Observation
     /// <summary>The number of consensus groups in which this node is waiting for, or taking part in, a change.</summary>
     internal sealed record GroupsUnsettled(int Count) : Observation;
 
+    /// <summary>The voter has broken a rule of the protocol, and has stopped voting on the keys concerned.</summary>
+    internal sealed record InvariantViolated(string Invariant, string Quarantined) : Observation;
+
     /// <summary>The number of commits that this node is coordinating.</summary>
     internal sealed record TransactionsOpen(int Count) : Observation;
 

@@ -38,6 +38,7 @@ internal static class MessageTable
         PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
         PaxosRead => new(Tag.PaxosRead, 6, To.Consensus, Request),
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
+        BallotRequest => new(Tag.BallotRequest, BallotRequest.Level, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
         VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),
         RangeCheck => new(Tag.RangeCheck, 7, To.Consensus, Request),
@@ -64,7 +65,7 @@ internal static class MessageTable
         MarkReply => new(Tag.MarkReply, MarkReport.Level, To.Consensus),
         HeldMessage => new(NodeLocal, 0, To.Consensus),
         RollbackDetected or ConsistentRowsImported => new(NodeLocal, 0, To.Membership),
-        VoterRestarted or PeerDisconnected or BeginDrain or RecoverRow => new(NodeLocal, 0, To.Coordinator),
+        VoterRestarted or PeerDisconnected or BeginDrain or RecoverRow or VoterLoad => new(NodeLocal, 0, To.Coordinator),
         NodeStopping => new(Tag.NodeStopping, 7, To.Coordinator),
         NodeStoppingReply => new(Tag.NodeStoppingReply, 7, To.Coordinator),
 

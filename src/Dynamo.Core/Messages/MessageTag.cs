@@ -72,6 +72,7 @@ internal enum MessageTag : byte
     VoterProbeReply = 115,
     GroupSurvey = 116,
     GroupSurveyReply = 117,
+    BallotRequest = 118,
     DurabilityQuery = 120,
     DurabilityReply = 121,
     ChangesGet = 130,

@@ -18,7 +18,7 @@ public static partial class WireCodec
     }
 
     private static bool IsConsensus(MessageTag tag) =>
-        tag is >= MessageTag.ConsistentCall and <= MessageTag.GroupSurveyReply or MessageTag.EpochRaise
+        tag is >= MessageTag.ConsistentCall and <= MessageTag.BallotRequest or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
@@ -55,6 +55,11 @@ public static partial class WireCodec
                 KeyWithPosition(to, m.Key);
                 Write(to, m.Ballot);
                 RecordCodec.Write(to, m.Record);
+                break;
+            case BallotRequest m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.Key);
+                Write(to, m.Chosen);
                 break;
             case PaxosRead m:
                 Id(to, m.Id);
@@ -206,6 +211,7 @@ public static partial class WireCodec
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
             Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
+        MessageTag.BallotRequest => new BallotRequest(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from)),
         MessageTag.PaxosRead => new PaxosRead(Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch)),
         MessageTag.PaxosReply => new PaxosReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),

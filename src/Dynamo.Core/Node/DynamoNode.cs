@@ -376,6 +376,12 @@ public sealed partial class DynamoNode
             _stepEffects.Clear();
             _stepEffects.Observe(new Observation.StoreFailed(error.Message));
         }
+        catch (InvariantException violation)
+        {
+            _stepEffects.Clear();
+            mailbox.Machine.OnInvariantViolated(violation);
+            throw;
+        }
 
         ApplyEffects(mailbox, effects);
         UpdateDeadline(mailbox);

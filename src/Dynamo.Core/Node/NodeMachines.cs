@@ -14,6 +14,8 @@ namespace Dynamo.Core;
 internal sealed class NodeMachines(
     NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
 {
+    private readonly Quarantine _quarantine = new();
+
     /// <summary>The source of the latest cluster view, which is null until the first one is published.</summary>
     public required Func<ClusterView?> View { private get; init; }
 
@@ -54,6 +56,7 @@ internal sealed class NodeMachines(
         LatestView = View,
         BackgroundShare = BackgroundShare,
         MonotonicTime = MonotonicTime,
+        Quarantine = _quarantine,
     };
 
     public PageReader CreatePageReader() => new(self, store, settings) { LatestView = View };

@@ -80,6 +80,7 @@ internal static class AdminEndpoints
             var reading = ctx.Node.Reading();
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
+            if (reading.InvariantViolations > 0) json.WriteNumber("invariant_violations", reading.InvariantViolations);
             json.WriteStartObject("transactions");
             json.WriteNumber("open", reading.Transactions.Open);
             json.WriteNumber("stalled", reading.Transactions.Stalled);

@@ -80,6 +80,18 @@ internal sealed class ResendWrite : Mutant
             : [(from, to, message)];
 }
 
+internal sealed class ShareBallot : ConsensusMutant
+{
+    protected override Message? Answer(NodeId from, NodeId to, Message message) =>
+        message is BallotRequest request ? Grant(request.Id, default) : null;
+}
+
+internal sealed class ForwardAfterAccept : Mutant
+{
+    public override Message? OnLocalSend(NodeId node, Message message) =>
+        message is ConsistentReply { WasPreempted: true } reply ? reply with { Status = CallStatus.Busy } : message;
+}
+
 internal sealed class ConfuseBallots : ConsensusMutant
 {
     protected override Message Alter(NodeId from, NodeId to, Message message) =>

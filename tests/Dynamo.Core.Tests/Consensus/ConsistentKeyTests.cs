@@ -138,17 +138,18 @@ public sealed class ConsistentKeyTests
     [InlineData(true)]
     public void A_duplicate_of_a_forwarded_write_is_not_applied(bool restartsVoter)
     {
-        var c = new ConsistentCluster();
-        var call = c.Capture(() => c.Put(c.Owners[1], "first")).OfType<ConsistentCall>().Last();
-        c.Put(c.Owners[1], "second");
+        var c = new ConsistentCluster(nodes: 4);
+        var coordinator = c.Cluster.Nodes.Except(c.Owners).Single();
+        var call = c.Capture(() => c.Put(coordinator, "first")).OfType<ConsistentCall>().Last();
+        c.Put(coordinator, "second");
         if (restartsVoter) c.Restart(c.Owners[0]);
         c.Run(3);
 
-        c.Cluster.DeliverAsSent(c.Owners[1], c.Owners[0], call);
+        c.Cluster.DeliverAsSent(coordinator, c.Owners[0], call);
 
         c.Run(1);
         Assert.Equal("second", c.Read(c.Owners[0]));
-        c.Put(c.Owners[1], "third");
+        c.Put(coordinator, "third");
     }
 
     [Fact]

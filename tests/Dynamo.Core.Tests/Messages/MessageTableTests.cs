@@ -55,7 +55,7 @@ public sealed class MessageTableTests
 
     [Fact]
     public void Exactly_these_messages_can_serve_a_client_request() => Assert.Equal(
-        "ChangesGet ChangesGetReply "
+        "BallotRequest ChangesGet ChangesGetReply "
         + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply "

@@ -9,7 +9,7 @@ public class WireTagTests
 {
     private static readonly Type[] LocalOnly = 
     [
-        typeof(RowsChanged), typeof(BeginDrain), typeof(PeerDisconnected),
+        typeof(RowsChanged), typeof(BeginDrain), typeof(PeerDisconnected), typeof(VoterLoad),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
@@ -55,7 +55,7 @@ public class WireTagTests
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
             + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
             + " RowsGet=112 RowsReply=113 VoterProbe=114 VoterProbeReply=115"
-            + " GroupSurvey=116 GroupSurveyReply=117"
+            + " GroupSurvey=116 GroupSurveyReply=117 BallotRequest=118"
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151 EpochRaise=165"
@@ -104,6 +104,7 @@ public class WireTagTests
             new RowsChanged([key]),
             new BeginDrain(),
             new PeerDisconnected(default),
+            new VoterLoad(1),
             new CoordinateWrite(default, default, key, VersionVector.Empty, null, false, default),
             new CoordinateWriteReply(default, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""),
             new ReapCandidates(default, default),

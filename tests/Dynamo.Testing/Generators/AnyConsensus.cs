@@ -16,6 +16,7 @@ internal static class AnyConsensus
         .. AnyTransaction.Messages,
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)),
+        r => new BallotRequest(Any.Id(r), Any.Key(r), Ballot(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),
         r => new VersionAgeGet(Any.Id(r), Any.Key(r), Ballot(r).Value),

@@ -95,6 +95,12 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
         foreach (var call in _calls.ToArray()) call.OnView(view);
     }
 
+    public void OnDisconnected(NodeId voter, Instant now, Effects effects)
+    {
+        BeginStep(now, effects);
+        foreach (var call in _calls.ToArray()) call.OnDisconnected(voter);
+    }
+
     public override Outcome? Advance(Instant now, Effects effects) => Result;
 
     public override Outcome Abandon() =>

@@ -2,9 +2,11 @@ namespace Dynamo.Core;
 
 /// <summary>One operation on one key, which a coordinator forwards to a voter.</summary>
 /// <remarks>
-/// All coordinators try the owners in the same order, so a key normally has one proposer. After a rejection the next
-/// owner is tried, and after the last the list is tried again until the deadline. A client's write that may have begun
-/// is never sent again: without a response, its outcome is unknown. Every other operation is idempotent.
+/// An owner proposes its own clients' writes, so that they depend on no particular peer. For other operations and for
+/// contended keys, all coordinators try the owners in the same order, so a key has one proposer. After a rejection the
+/// next owner is tried, and after the last the list is tried again until the deadline. A client's write that may have
+/// begun is never sent again: without a response, its outcome is unknown. Every other operation is idempotent, and
+/// moves on as soon as its voter is <see cref="VoterProbes">suspect</see>.
 /// </remarks>
 /// <param name="request">The request that the call belongs to.</param>
 /// <param name="number">The number by which the request tells the responses to its idempotent calls apart.</param>
@@ -19,11 +21,12 @@ internal sealed class VoterCall(
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(250);
 
-    private readonly Queue<(NodeId Voter, ConsistentOperation Operation)> _candidates = new();
+    private readonly List<(NodeId Voter, ConsistentOperation Operation)> _candidates = [];
     private State _state;
     private NodeId _voter;
     private ulong _sequence;
-    private Instant _retryAt = Instant.Never;
+    private ConsistentOperation? _sent;
+    private Instant _sentAt, _retryAt = Instant.Never, _probeAt = Instant.Never;
     private int _passes, _owners, _reachableOwners;
     private bool _mayReachMajority;
     private NodeId _untrustedClock;
@@ -45,12 +48,14 @@ internal sealed class VoterCall(
         Ended,
     }
 
-    public Instant Deadline => Instant.Min(_retryAt, deadline);
+    public Instant Deadline => Instant.Min(Instant.Min(_retryAt, _probeAt), deadline);
 
     /// <summary>Whether a client's write is in flight.</summary>
     public bool IsWriting => _state == State.Writing;
 
     private CoordinatingNode Node => request.Coordinator;
+
+    private TimeSpan HedgeDelay => Node.View!.HedgeDelayTo(_voter, Node.Settings);
 
     private int Majority => (_owners / 2) + 1;
 
@@ -64,7 +69,7 @@ internal sealed class VoterCall(
 
     public void StartPass()
     {
-        var (view, now) = (Node.View!, request.Now);
+        var view = Node.View!;
         var (partition, n) = (view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
         var owners = view.Ring.PreferenceList(partition, n);
         List<NodeId> reachable = [.. owners.Where(view.IsReachable)];
@@ -72,16 +77,18 @@ internal sealed class VoterCall(
         _reachableOwners = reachable.Count;
         _mayReachMajority = reachable.Count >= Majority || view.Other is not null;
         request.Owners = _owners;
+        var isOwner = reachable.Contains(Node.Self);
         if (view.Other is { } other)
-            reachable.AddRange(other.Ring.PreferenceList(partition, n).Except(owners).Where(view.IsReachable));
+        {
+            // Owners in both rings come first: a proposer that retires cannot learn the outcome of its writes.
+            var others = other.Ring.PreferenceList(partition, n);
+            reachable = [.. reachable.Intersect(others).Union(reachable).Union(others.Where(view.IsReachable))];
+            isOwner &= others.Contains(Node.Self);
+        }
 
-        // Any voter can serve a range, or a read on which the voters agree, and using this one saves a round trip.
-        if (operation.Kind is OperationKind.Read or OperationKind.Range && _passes == 0 && reachable.IndexOf(Node.Self) > 0)
-            _candidates.Enqueue((Node.Self, operation.Range is null ? ConsistentOperation.ReadIfAgreed : operation));
-        foreach (var owner in reachable)
-            if (!Node.Voters.IsAvoided(owner, now)) _candidates.Enqueue((owner, operation));
-        foreach (var owner in reachable)
-            if (Node.Voters.IsAvoided(owner, now)) _candidates.Enqueue((owner, operation));
+        if (isOwner && _passes == 0 && reachable[0] != Node.Self && LocalAttempt() is { } local)
+            _candidates.Add((Node.Self, local));
+        foreach (var owner in reachable) _candidates.Add((owner, operation));
         CallNext();
     }
 
@@ -90,6 +97,10 @@ internal sealed class VoterCall(
         // The session of a stopping voter is not kept, so that no later write is sent to it unannounced.
         var isStopping = Node.Voters.IsStopping(from, request.Now);
         if (operation.IsWrite && !isStopping) Node.Tickets.SetSession(from, reply.Session);
+
+        // A key stays contended until this node has not written it for two hedge delays.
+        if (operation.IsWrite && (reply.WasPreempted || Node.Contended.Contains(key, _sentAt)))
+            Node.Contended.Add(key, request.Now + (HedgeDelay * 2));
 
         switch (reply.Status)
         {
@@ -105,7 +116,7 @@ internal sealed class VoterCall(
                 break;
             case CallStatus.WrongSession when _state == State.Querying:
                 if (isStopping) CallNext();
-                else Send(from, operation);
+                else Send(from, _sent!);
                 break;
             case CallStatus.WrongSession or CallStatus.Unknown:
                 End(CallResult.Of(Failure(mayTakeEffect: true)));
@@ -125,7 +136,16 @@ internal sealed class VoterCall(
         if (_state == State.Ended) return;
         if (request.Now >= deadline) End(CallResult.Of(new TimedOut(Quorum, Majority, 0, IsWriting)));
         else if (request.Now >= _retryAt && _state == State.BackingOff) StartPass();
-        else if (request.Now >= _retryAt) CallNext();
+        else if (request.Now >= _retryAt) GiveUpVoter();
+        else if (request.Now >= _probeAt) OnOverdue();
+    }
+
+    // Each direction has its own connection, so the response to a write may still arrive.
+    public void OnDisconnected(NodeId voter)
+    {
+        if (_state == State.Ended || !IsCalling(voter)) return;
+        if (IsWriting) _retryAt = Instant.Min(_retryAt, request.Now + HedgeDelay);
+        else CallNext();
     }
 
     public void OnView(ClusterView view)
@@ -133,8 +153,7 @@ internal sealed class VoterCall(
         // A voter that has merely left the ring still responds.
         if (_state is not (State.Writing or State.Queued) || view.IsReachable(_voter)
             || !view.Everybody.Contains(_voter)) return;
-        if (IsWriting) End(CallResult.Of(Failure(mayTakeEffect: true)));
-        else CallNext();
+        GiveUpVoter();
     }
 
     public Unavailable Failure(bool mayTakeEffect) =>
@@ -142,10 +161,46 @@ internal sealed class VoterCall(
 
     public override string ToString() => $"{operation.Kind} of {key}: {_state} at {_voter}";
 
+    // Returns the form in which this owner's voter may execute the operation out of turn, or null.
+    private ConsistentOperation? LocalAttempt() => operation.Kind switch
+    {
+        OperationKind.Read => ConsistentOperation.ReadIfAgreed,
+        OperationKind.Range => operation,
+        OperationKind.Write when !Node.Contended.Contains(key, request.Now) => operation with { Yields = true },
+        _ => null,
+    };
+
+    // A slow round is no reason to call another voter, because the two would preempt each other.
+    private void OnOverdue()
+    {
+        var now = request.Now;
+        Node.Voters.Probe(_voter, now, request.Effects);
+        _probeAt = now + TimeSpan.FromTicks(Math.Max(HedgeDelay.Ticks, (now - _sentAt).Ticks / 2));
+        if (!IsWriting && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
+    }
+
+    private void GiveUpVoter()
+    {
+        if (IsWriting) End(CallResult.Of(Failure(mayTakeEffect: true)));
+        else CallNext();
+    }
+
+    private int FirstResponsive()
+    {
+        for (var i = 0; i < _candidates.Count; i++)
+            if (!Node.Voters.IsAvoided(_candidates[i].Voter, request.Now)) return i;
+        return -1;
+    }
+
     private void CallNext()
     {
-        while (_candidates.TryDequeue(out var next))
+        while (_candidates.Count > 0)
         {
+            // Only a probe ends a suspicion.
+            var index = Math.Max(0, FirstResponsive());
+            for (var i = 0; i < index; i++) Node.Voters.Probe(_candidates[i].Voter, request.Now, request.Effects);
+            var next = _candidates[index];
+            _candidates.RemoveAt(index);
             if (Node.Voters.IsStopping(next.Voter, request.Now)) continue;
             Send(next.Voter, next.Operation);
             return;
@@ -154,6 +209,7 @@ internal sealed class VoterCall(
         var backoff = TimeSpan.FromTicks(Math.Min(FirstBackoff.Ticks << Math.Min(_passes++, 8), MaxBackoff.Ticks));
         _state = State.BackingOff;
         _retryAt = request.Now + backoff;
+        _probeAt = Instant.Never;
         if (_mayReachMajority && _retryAt < deadline) return;
         End(CallResult.Of(_untrustedClock.IsNone ? Failure(mayTakeEffect: false) : new NotReady(
             $"The request depends on a TTL, and a majority of the members has not confirmed {_untrustedClock}'s clock. "
@@ -164,11 +220,18 @@ internal sealed class VoterCall(
     {
         var ticket = Node.Tickets.Issue(voter, sent.IsWrite);
         if (!sent.IsWrite) ticket = ticket with { Sequence = number };
+
+        // An owner rarely calls its peers, so it has no reason to suspect a frozen one. Without a session, the write
+        // cannot take effect until the peer has responded.
+        if (_sent is { Yields: true } && voter != Node.Self) ticket = ticket with { Session = 0 };
         _voter = voter;
+        _sent = sent;
+        _sentAt = request.Now;
         _sequence = ticket.Sequence;
         _state = sent.IsWrite && ticket.Session != 0 ? State.Writing : State.Querying;
         var timeout = Node.Settings.TimeoutFor(request.Bytes) + (Node.View!.WayTo(voter) * 3);
         _retryAt = IsWriting ? Instant.Never : request.Now + timeout;
+        _probeAt = voter == Node.Self ? Instant.Never : request.Now + (HedgeDelay / 2) + Node.View.WayTo(voter);
         request.MessagesSent++;
 
         // The voter gives up a little earlier, so that its definite rejection arrives in time.

@@ -15,6 +15,7 @@ internal sealed class ConsensusGroup
     private readonly GroupGauge _gauge;
     private readonly string _metadataName;
     private readonly HandledDiscards _discards;
+    private readonly PageServer _pages;
     private ConsensusTask? _transfer;
 
     public ConsensusGroup(
@@ -29,6 +30,9 @@ internal sealed class ConsensusGroup
         Id = new GroupId(type.Name, partition);
         State = state;
         _discards = new HandledDiscards(node.Store, Id);
+        node.Scope = new StepScope(Id);
+        _pages = new PageServer(node, this);
+        Move = new GroupMove(node, this);
         Rows = new GroupRows(node, this);
         Acceptor = new Acceptor(node, this);
         Proposer = new Proposer(node, this);
@@ -63,12 +67,14 @@ internal sealed class ConsensusGroup
     public bool IsServing => IsActive && Configuration.Epoch > 0;
 
     /// <summary>Whether the node proposes and votes on keys, which it starts to do while it is still syncing.</summary>
+    public bool IsVoting => IsServing || (HasResumed && Role == GroupRole.Syncing && VotesWhileSyncing);
+
+    /// <summary>Whether requests are served during a copy.</summary>
     /// <remarks>
     /// An older release would copy rows over such votes, so the stored level must rule out a downgrade. A voter of a
     /// forced configuration waits too, because it clears and syncs again within the epoch if it finds damage.
     /// </remarks>
-    public bool IsVoting => IsServing
-        || (HasResumed && Role == GroupRole.Syncing && !Configuration.IsForced && _node.View.FormatLevel >= PageGet.Level);
+    public bool VotesWhileSyncing => !Configuration.IsForced && _node.View.FormatLevel >= PageGet.Level;
 
     /// <summary>Whether the node's own rows count as one of the sources that it needs.</summary>
     /// <remarks>Only members are sources, but a forced configuration may reach a node that has joined since.</remarks>
@@ -89,6 +95,8 @@ internal sealed class ConsensusGroup
     public VoterComparison Comparison { get; }
 
     public Reconfigurer Reconfigurer { get; }
+
+    public GroupMove Move { get; }
 
     public GroupPeers Peers { get; }
 
@@ -125,11 +133,11 @@ internal sealed class ConsensusGroup
                 break;
             case RowsGet get:
                 Learn(get.Configuration);
-                if (Rows.Respond(get) is { } reply) SendWhenDurable(from, reply);
+                _pages.OnRequest(from, get.Id, get);
                 break;
             case PageGet get:
                 Learn(get.Configuration);
-                if (Rows.Respond(get) is { } page) SendWhenDurable(from, page);
+                _pages.OnRequest(from, get.Id, get);
                 break;
             case TombstoneCheck check:
                 Acceptor.OnTombstoneCheck(from, check);
@@ -167,6 +175,7 @@ internal sealed class ConsensusGroup
     {
         if (state.Report == State.Report) return;
 
+        _node.Scope = new StepScope(Id);
         var (before, after) = (State.Report, state.Report);
         Invariant.Holds(after.Configuration.Epoch >= before.Configuration.Epoch, "A node never returns to an epoch.");
 
@@ -204,6 +213,7 @@ internal sealed class ConsensusGroup
     /// <summary>Starts the activity of the current role, which must be durable.</summary>
     public void Resume()
     {
+        _node.Scope = new StepScope(Id);
         HasResumed = true;
         ActivatedAt ??= _node.MonotonicTime();
         _transfer = Role switch
@@ -214,6 +224,7 @@ internal sealed class ConsensusGroup
         };
         _transfer?.WakeAt(_node.Now);
         if (IsServing) Comparison.ScheduleSoon();
+        if (IsServing) Peers.Announce();
         Review();
     }
 
@@ -221,6 +232,7 @@ internal sealed class ConsensusGroup
     public void Review()
     {
         _gauge.OnChange();
+        Move.Review();
         if (!HasResumed || Role == GroupRole.None) return;
         Reconfigurer.Review();
         Reaper.Review();

@@ -16,7 +16,7 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
 
     private bool IsWaiting =>
         group.Role is GroupRole.Retired or GroupRole.Clearing or GroupRole.Syncing or GroupRole.Resigned
-        || group.Reconfigurer.IsNeeded;
+        || group.Move.IsMoving || (group.Reconfigurer.IsNeeded && !group.Move.IsQueued);
 
     // The owners are included because all the nodes of an old configuration may be gone.
     private IEnumerable<NodeId> Recipients => group.Configuration.Nodes.Union(group.Configuration.Sources)
@@ -26,6 +26,17 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
     public bool HasResigned(NodeId voter) => _roles.GetValueOrDefault(voter) == GroupRole.Resigned;
 
     public bool IsCopying(NodeId voter) => _roles.GetValueOrDefault(voter) is GroupRole.Clearing or GroupRole.Syncing;
+
+    /// <summary>Returns whether a reachable voter is copying, or has yet to report its role.</summary>
+    public bool IsAnyVoterCopying() => group.Role is GroupRole.Clearing or GroupRole.Syncing
+        || group.Configuration.Nodes.Any(voter =>
+            voter != Node.Self && Node.IsReachable(voter) && (IsCopying(voter) || !_roles.ContainsKey(voter)));
+
+    /// <summary>Reports the role to the nodes that know an earlier one, so that they need not wait to poll.</summary>
+    public void Announce()
+    {
+        foreach (var peer in _roles.Keys.Where(Node.IsReachable)) SendStatus(peer, wantsReply: false);
+    }
 
     /// <summary>Returns whether the group no longer depends on this node's rows, even after further damage.</summary>
     /// <remarks>If no other voter is on its way to becoming active, enough sources have to do.</remarks>

@@ -92,7 +92,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
         protected override void Continue()
         {
-            if (!TryAcquire(source)) return;
+            // If the voter cannot vote yet, requests are waiting for the copy.
+            if (!TryAcquire(source) || (Group.IsVoting && !Node.Budget.TryEnter(this))) return;
             if (!_missing.IsEmpty) RequestRecords(_missing);
             else if (_isFarBehind) RequestRecords(_cursor);
             else if (!HasPageGet) RequestBallots(_cursor, own: null);
@@ -109,7 +110,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
         protected override bool OnOverdue(int timeouts)
         {
-            sync.StartSpareReader();
+            // Under load a source delays its pages on purpose, and a second reader would only add to that load.
+            if (timeouts > 2 || Node.BackgroundShare() >= 1) sync.StartSpareReader();
             return true;
         }
 
@@ -123,6 +125,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             }
 
             _failures = 0;
+            Group.Move.OnPageCopied();
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;
             var hasRecords = !isPage || _isFarBehind;
             if (isPage)
@@ -157,7 +160,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         {
             foreach (var entry in rows) Node.ReportToWatchers(entry.Key);
             var changes = rows.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
-            Node.Write([.. changes], Advance);
+            Node.Budget.Write([.. changes], Advance);
         }
 
         private void Advance()
@@ -165,9 +168,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             if (_isStopped) return;
             if (!_missing.IsEmpty || !_hasLastPage)
             {
-                // If the voter cannot vote yet, requests are waiting for the copy.
-                if (Group.IsVoting && Node.RowThrottle.CopyPause > TimeSpan.Zero) WakeAfter(Node.RowThrottle.CopyPause);
-                else Continue();
+                Continue();
                 return;
             }
 

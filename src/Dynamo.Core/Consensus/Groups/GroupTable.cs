@@ -121,6 +121,8 @@ internal sealed class GroupTable : ConsensusTask
             }
         }
 
+        Node.Scope = Scope;
+        Node.Budget.Review();
         if (!IsLoaded) WakeAfter(RetryDelay);
         _voters.OnView();
         _departure.OnView();
@@ -132,6 +134,12 @@ internal sealed class GroupTable : ConsensusTask
 
     private ConsensusGroup? TryLoad(ConsistentType type, PartitionId partition)
     {
+        if (Node.Quarantine.Contains(new GroupId(type.Name, partition)))
+        {
+            IsLoaded = false;
+            return null;
+        }
+
         try
         {
             var state = GroupState.Load(Node.Store, type, partition, Node.Voter);

@@ -29,6 +29,9 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         Idle,
         Waiting,
+
+        /// <summary>The node is moving other groups; see <see cref="GroupMove"/>.</summary>
+        Deferred,
         Preparing,
         Accepting,
 
@@ -41,12 +44,17 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
 
     private GroupConfiguration Current => group.Configuration;
 
-    private bool MayPropose =>
+    public bool MayPropose =>
         IsNeeded && Node.ReachesMajority(Current) && (group.State.Next.Value is not null || Target() is not null);
 
     // Such a voter lacks rows, and may not be a source for the next epoch, which would leave no margin for a fault.
     private bool HasCopyingVoter => group.State.Next.Value is null
         && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node));
+
+    // A repair cannot wait. Nor can a group whose owners, which coordinators call, are no majority of its voters.
+    private bool MayDefer => Current.Epoch >= Math.Max(1, _minEpoch) && !_areRoundsRunningOut
+        && group.State.Next.Value is null && Current.Nodes.Count(group.Owners.Contains) >= Current.Majority
+        && !Current.Voters.Any(voter => MustRejoin(voter) || IsGone(voter.Node));
 
     /// <summary>Returns whether this node has sent an accept for a configuration that names a node.</summary>
     public bool Proposes(NodeId voter) => _value?.IndexOf(voter) >= 0;
@@ -78,6 +86,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     public void Review()
     {
         if (_phase == Phase.Idle && MayPropose) Enter(Phase.Waiting, Node.Settings.ReplicaTimeout * 2 * Rank());
+        if (_phase == Phase.Deferred && !(group.Move.IsQueued && MayDefer)) Enter(Phase.Waiting, TimeSpan.Zero);
     }
 
     public override void OnTimer()
@@ -85,6 +94,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
         if (_phase is Phase.Preparing or Phase.Accepting) BackOff();
         else if (!MayPropose) Enter(Phase.Idle, null);
         else if (HasCopyingVoter && _deferrals++ < MaxDeferrals) Enter(Phase.Waiting, Node.Settings.ReplicaTimeout);
+        else if (MayDefer && !group.Move.TryStart()) Enter(Phase.Deferred, null);
         else if (Node.Reconfigurations.TryEnter(this)) SendPrepare();
     }
 
@@ -113,7 +123,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
             group.Save(group.State with { Next = state }, [], () => Node.Send(from, reply));
 
             // If the proposer fails, this node must complete what it has accepted.
-            if (_phase == Phase.Idle && MayPropose) Enter(Phase.Waiting, Node.Jitter(MaxBackoff));
+            if (_phase is Phase.Idle or Phase.Deferred && MayPropose) Enter(Phase.Waiting, Node.Jitter(MaxBackoff));
         }
     }
 
@@ -171,7 +181,7 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         Stop();
         _phase = phase;
-        if (phase is Phase.Idle or Phase.Waiting) Node.Reconfigurations.Exit(this);
+        if (phase is Phase.Idle or Phase.Waiting or Phase.Deferred) Node.Reconfigurations.Exit(this);
         if (phase == Phase.Idle) _value = null;
         if (timeout is { } delay) WakeAfter(delay);
     }
@@ -183,6 +193,8 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
         return Current.Epoch < Math.Max(1, _minEpoch) || _areRoundsRunningOut || owners.Length != Current.Voters.Length
             || Current.Voters.Any(voter => !owners.Contains(voter.Node) || MustRejoin(voter));
     }
+
+    private bool IsGone(NodeId voter) => !Node.IsReachable(voter) && !Node.View.Ring.Nodes.Contains(voter);
 
     private bool MustRejoin(Voter voter) =>
         voters.IdOf(voter.Node) is { } id && (id != voter.Id || group.Peers.HasResigned(voter.Node));

@@ -55,10 +55,12 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
 
     public sealed override void OnResponse(NodeId from, Message response)
     {
+        var startedAt = Node.MonotonicTime();
         if (response is RowsReply reply && Accept(reply.Report))
             OnRows(reply, reply.Rows.IsEmpty ? null : reply.Rows[^1].Key);
         else if (response is PageMatch match && _ownPage is { } own && Accept(match.Report))
             OnRows(new RowsReply(match.Id, match.Report, [], own.IsLast), own.LastKey);
+        Node.Budget.Charge(startedAt);
     }
 
     /// <summary>Sends the next request. It is called again if <see cref="TryAcquire"/> defers it.</summary>
@@ -88,6 +90,7 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
     /// <summary>Lets another group read from the source.</summary>
     protected void Release()
     {
+        Node.Budget.Cancel(this);
         if (!_source.IsNone) Node.RowThrottle.Of(_source).Limit.Exit(this);
     }
 

@@ -20,10 +20,12 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
     {
         base.Stop();
         Limit.Exit(this);
+        Node.Budget.Cancel(this);
     }
 
     public override void OnTimer()
     {
+        if (group.VotesWhileSyncing && !Node.Budget.TryEnter(this)) return;
         if (group.Rows.ScanKeys(_cursor) is not { } keys)
         {
             Pause(Node.Settings.ReplicaTimeout);
@@ -40,7 +42,8 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         else if (Limit.TryEnter(this))
         {
             _cursor = keys[^1];
-            Node.Write([.. keys.Where(key => !_report.IsSource || IsCorrupt(key)).Select(group.Rows.Remove)], () =>
+            var removed = keys.Where(key => !_report.IsSource || IsCorrupt(key));
+            Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
                 if (IsCurrent) WakeAt(Node.Now);
             });

@@ -12,9 +12,6 @@ internal sealed class RowThrottle(ConsensusNode node)
     private readonly Dictionary<NodeId, RowSource> _sources = [];
     private Instant _nextPrompt, _nextRoutine;
 
-    /// <summary>The pause between two pages of a copy, which is zero unless client requests are being delayed.</summary>
-    public TimeSpan CopyPause => node.Settings.SyncPause * Math.Max(0, (BackgroundPace.WhileAsked / node.BackgroundShare()) - 1);
-
     /// <summary>Returns the state of the requests to a node. Those to this node stand for removals.</summary>
     public RowSource Of(NodeId source)
     {

@@ -56,6 +56,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     protected override void Continue()
     {
         if (_pass == Pass.None) BeginPass();
+        if (_page is null && !Node.Budget.TryEnter(this)) return;
         if (!Node.MayStartBackgroundRound || (_page is null && !TryReadPage()))
         {
             Release();

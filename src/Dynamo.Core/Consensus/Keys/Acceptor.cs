@@ -108,6 +108,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
             // The voters have agreed only on this ballot. A row that has changed since may hold a chosen value.
             if (row.Accepted != accepted) continue;
+            Invariant.Holds(!row.HasContent, "Reaping removes no value and no intent.");
             floor = Ballot.Max(floor, row.Promised);
             changes.Add(group.Rows.Remove(key));
             group.Reaper.Track(key, ConsistentRow.None);
@@ -165,8 +166,10 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         }
 
         if (isChange) node.ReportToWatchers(key);
+        var queuedAt = node.Now;
         node.Write([group.Rows.Put(key, row, isChange)], () =>
         {
+            node.Budget.OnVote(node.Now - queuedAt);
             node.Effects.Observe(Observation.ReplicaWritten.Instance);
             node.Send(from, reply);
         });

@@ -9,11 +9,13 @@ namespace Dynamo.Core;
 ///      ^                           |                                  |                              next round
 ///      +------ random backoff -----+--- preempted, or timed out ------+
 /// </code>
+/// If another voter wrote the key last, the first round begins with Requesting, to take over its fast path.
 /// </remarks>
 internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key key) : ConsensusTask(node)
 {
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RecentWrite = TimeSpan.FromMinutes(1);
 
     private readonly List<PendingOperation> _queue = [];
     private Phase _phase;
@@ -29,6 +31,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         Idle,
         Waiting,
+        Requesting,
         Preparing,
         Accepting,
     }
@@ -60,7 +63,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
             return;
         }
 
-        if (_phase != Phase.Waiting)
+        if (_phase is Phase.Preparing or Phase.Accepting)
         {
             _timeouts++;
             _failures++;
@@ -72,7 +75,14 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     public override void OnResponse(NodeId from, Message response)
     {
-        if (response is not PaxosReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
+        if (response is not PaxosReply reply) return;
+        if (_phase == Phase.Requesting) OnBallotResponse(reply.Vote);
+        else OnVote(from, reply);
+    }
+
+    private void OnVote(NodeId from, PaxosReply reply)
+    {
+        if (!_votes.Add(from, reply.Vote == Vote.Granted)) return;
 
         _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
 
@@ -83,11 +93,59 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (_votes.HasMajority) group.Proposer.OnPhaseCompleted(Node.Now - _sentAt);
         if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) OnChosen();
-        else if (!_votes.MayReachMajority) BackOff();
-
-        // The voters that have yet to respond may be down, so do not wait for them long.
-        else if (reply.Vote == Vote.Preempted) Enter(_phase, Node.HedgeDelay(group.Configuration));
+        else if (reply.Vote != Vote.Granted) OnRejected(reply.Vote);
     }
+
+    private void OnRejected(Vote vote)
+    {
+        if (vote == Vote.Preempted) Yield();
+        if (_queue.Count == 0 || !_votes.MayReachMajority)
+        {
+            BackOff();
+            return;
+        }
+
+        // The voters that have yet to respond may be down, so do not wait for them long. A voter can abstain for good,
+        // though, and the others may then need more time.
+        var delay = Node.HedgeDelay(group.Configuration);
+        Enter(_phase, vote == Vote.Preempted ? delay : Extended(delay));
+    }
+
+    // A write that has been sent in an accept must stay: the next proposer could adopt it, and then apply it again.
+    private void Yield()
+    {
+        foreach (var pending in _queue) pending.WasPreempted = pending.Operation.Yields;
+        Fail(CallStatus.Busy, static pending => pending is { WasPreempted: true, Attempts: null });
+    }
+
+    // The last writer probably holds the next ballot, and requesting it costs no sync, unlike a prepare.
+    private bool TryRequestBallot(ConsistentRow row)
+    {
+        if (_phase != Phase.Idle || Node.View.SpokenLevel < BallotRequest.Level || !MayFollow(row, row.Accepted)
+            || new Instant(row.Record.LatestTimestamp) + RecentWrite < Node.Now) return false;
+        foreach (var voter in group.Configuration.Voters)
+        {
+            var peer = voter.Node;
+            if (peer == Node.Self || ConsistentRow.LastWriteOf(row.Record, voter) != row.Accepted.Value) continue;
+            if (!Node.IsReachable(peer) || Node.IsSuspect(peer) || Node.View.WayTo(peer) > TimeSpan.Zero) break;
+            Node.Send(peer, new BallotRequest(NewRequest(), key, row.Accepted));
+            Node.ExpectResponse(peer);
+            Enter(Phase.Requesting, Node.View.HedgeDelayTo(peer, Node.Settings));
+            return true;
+        }
+
+        return false;
+    }
+
+    private void OnBallotResponse(Vote vote)
+    {
+        if (vote == Vote.Granted) Node.ChosenBallots.Add(key, _latest.Accepted);
+        if (vote == Vote.Preempted) Yield();
+        StartRound();
+    }
+
+    private bool MayFollow(ConsistentRow row, Ballot chosen) => chosen.Epoch == group.Configuration.Epoch
+        && chosen.Round <= Ballot.HighRound && row.Accepted == chosen && row.Promised == chosen.Next();
 
     private void StartRound()
     {
@@ -115,13 +173,14 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         // The majority that accepted the last ballot has promised the next one, so that majority rejects every ballot
         // between the two. Taking the entry ensures that it is used only once.
-        if (Node.ChosenBallots.Take(key) is { } chosen && chosen.Epoch == epoch && chosen.Round <= Ballot.HighRound
-            && row.Accepted == chosen && row.Promised == chosen.Next())
+        if (Node.ChosenBallots.Take(key) is { } chosen && MayFollow(row, chosen))
         {
             _highestSeen = _ballot = chosen.Next();
             SendAccept();
             return true;
         }
+
+        if (TryRequestBallot(row)) return true;
 
         // A proposer on the fast path advances by one round per write, so a retry must leap to overtake it.
         var rounds = 1 << Math.Min(3 * _failures, 12);
@@ -137,6 +196,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         Invariant.Holds(group.VotesIn(_ballot.Epoch), "A round ends with its epoch.");
         if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
+        Proposal.Verify(_latest.Record, record, _queue);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
     }
 
@@ -155,9 +215,11 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         // Each phase has its own request id, so a late response to an earlier one is never counted.
         _votes = Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
-        var timeout = Node.TimeoutFor(group.Configuration, record.EstimatedSize) * (1 << Math.Min(_timeouts, 7));
-        Enter(phase, TimeSpan.FromTicks(Math.Max(timeout.Ticks, group.Proposer.MinPhaseTimeout.Ticks)));
+        Enter(phase, Extended(Node.TimeoutFor(group.Configuration, record.EstimatedSize)));
     }
+
+    private TimeSpan Extended(TimeSpan timeout) =>
+        TimeSpan.FromTicks(Math.Max(timeout.Ticks << Math.Min(_timeouts, 7), group.Proposer.MinPhaseTimeout.Ticks));
 
     private void OnChosen()
     {

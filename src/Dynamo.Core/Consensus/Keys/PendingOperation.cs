@@ -18,9 +18,13 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
     /// <summary>The response to send if the accept in flight succeeds, or null if that leaves it queued.</summary>
     public (CallStatus Status, Record Record)? Result { get; set; }
 
+    /// <inheritdoc cref="ConsistentReply.WasPreempted"/>
+    public bool WasPreempted { get; set; }
+
     public void Respond(ConsensusNode node, CallStatus status, Record? record = null)
     {
-        if (call is not null) node.Send(caller, call.Reply(status, node.Session, record));
+        if (call?.Reply(status, node.Session, record) is not { } reply) return;
+        node.Send(caller, WasPreempted ? reply with { WasPreempted = true } : reply);
     }
 
     public void Respond(ConsensusNode node, RangeRows rows) =>

@@ -61,6 +61,20 @@ internal static class Proposal
         return record;
     }
 
+    /// <summary>Checks the rules that every proposal must keep, whatever its operations are.</summary>
+    public static void Verify(Record latest, Record proposed, List<PendingOperation> queue)
+    {
+        var (before, after) = (ConsistentRow.VersionOf(latest), ConsistentRow.VersionOf(proposed));
+        Invariant.Holds(after >= before, "A key's version never decreases.");
+        if (latest.Intent is not { } intent) return;
+        if (proposed.Intent?.Id == intent.Id) Invariant.Holds(after == before, "A locked key keeps its version.");
+        else Invariant.Holds(IsResolved(intent, queue), "An intent stays until it is applied or discarded.");
+    }
+
+    private static bool IsResolved(Intent intent, List<PendingOperation> queue) => queue.Exists(pending =>
+        pending.Operation is { Kind: OperationKind.Apply or OperationKind.Discard, Intent: { } target }
+        && target.Attempt == intent.Attempt);
+
     // Only the id tells the intent that a commit has listed from one that a delayed request has placed again.
     private static Record Resolve(
         Record latest, Intent intent, List<PendingOperation> queue, ImmutableArray<Voter> voters)

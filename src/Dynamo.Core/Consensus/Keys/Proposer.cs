@@ -41,6 +41,16 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         else new QuorumRead(node, group, key, pending).Start();
     }
 
+    /// <summary>Hands the ballot that follows a chosen one to another voter, if this node still holds it.</summary>
+    /// <remarks>Taking the entry ensures that only one proposer uses the ballot, so that it has one value.</remarks>
+    public void OnBallotRequest(NodeId from, BallotRequest request)
+    {
+        var vote = IsBusyWith(request.Key) ? Vote.Preempted
+            : node.ChosenBallots.Take(request.Key) == request.Chosen ? Vote.Granted
+            : Vote.Abstained;
+        node.Send(from, PaxosReply.Abstention(request.Id) with { Vote = vote });
+    }
+
     /// <summary>Has the voters accept a key's current value again, or a tombstone if it has expired.</summary>
     public void Refresh(Key key)
     {
@@ -52,7 +62,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     public void Enqueue(Key key, PendingOperation pending)
     {
         var proposer = _busyKeys.GetValueOrDefault(key);
-        if (!group.IsVoting) pending.Respond(node, CallStatus.NotVoter);
+        if (!group.IsVoting || node.Quarantine.Contains(key)) pending.Respond(node, CallStatus.NotVoter);
         else if (node.View.Clock.IsWrong) pending.Respond(node, node.ClockRejection);
         else if (proposer is { QueueLength: >= MaxQueuedPerKey }) pending.Respond(node, CallStatus.Busy);
         else Queue(proposer ?? (_busyKeys[key] = new KeyProposer(node, group, key)), pending);

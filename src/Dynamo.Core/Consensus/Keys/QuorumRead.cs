@@ -63,6 +63,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
             return;
         }
 
+        if (!agrees) WakeBy(Node.Now + Node.HedgeDelay(_configuration));
         while (NeedsEveryVoter ? !agrees : !_votes.MayReachMajority)
         {
             if (QueryNextVoter()) continue;
@@ -74,7 +75,8 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     // A round needs only a majority, so it is the alternative to waiting for a slow voter.
     private bool QueryEveryVoter()
     {
-        if (!_configuration.Voters.All(voter => Node.IsReachable(voter.Node))) return false;
+        if (!_configuration.Voters.All(voter => Node.IsReachable(voter.Node) && !Node.IsSuspect(voter.Node)))
+            return false;
         while (!_votes.IsExhausted) QueryNextVoter();
         WakeAfter(Node.HedgeDelay(_configuration));
         return true;
@@ -84,7 +86,11 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     {
         if (_votes.ExpectNext(Node, _ownIndex) is not { } voter) return false;
         Node.Send(voter, _request ??= new PaxosRead(NewRequest(), key, _configuration.Epoch));
-        WakeAfter(_votes.IsExhausted ? Node.TimeoutFor(_configuration) : Node.HedgeDelay(_configuration));
+
+        // If all voters are slow, so is a round. After a disagreement, though, it needs none of the slow ones.
+        WakeAfter(_votes.IsExhausted && !_votes.HasRejection
+            ? Node.TimeoutFor(_configuration)
+            : Node.HedgeDelay(_configuration));
         return true;
     }
 

@@ -127,6 +127,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         _mayCommit = decision.Reasons.IsEmpty;
         if (_mayCommit)
         {
+            Invariant.Holds(!attempt.IntentIds.Contains(0), "A transaction commits only with every key locked.");
+            Invariant.Holds(attempt.Discards == Progress.NotStarted, "A transaction keeps its locks until it commits.");
             decision = decision with
             {
                 State = TransactionState.Committed,

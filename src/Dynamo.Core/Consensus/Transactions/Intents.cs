@@ -55,6 +55,7 @@ internal static class Intents
         this InFlightCalls request, TransactionRecord record, bool outlivesDeadline, Action<Outcome?> then) =>
         ParallelSteps.Run(record.Unresolved.Length, (i, done) =>
         {
+            Invariant.Holds(record.State == TransactionState.Committed, "Only a commit applies intents.");
             var apply = ConsistentOperation.Resolve(new Intent(record.IntentIds[i], record.Attempt), isCommitted: true);
             if (outlivesDeadline) request.CallToCleanUp(record.Unresolved[i], apply, result => done(result.Failure));
             else request.Call(record.Unresolved[i], apply, result => done(result.Failure));

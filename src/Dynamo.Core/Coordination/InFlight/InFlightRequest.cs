@@ -175,7 +175,9 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public required TransactionSessions Transactions { get; init; }
 
-    public VoterAvailability Voters { get; } = new(settings);
+    public VoterAvailability Voters => field ??= new VoterAvailability(this);
+
+    public ContendedKeys Contended { get; } = new();
 
     /// <summary>The latest cluster view. No request starts while it is null.</summary>
     public ClusterView? View { get; set; }

@@ -38,6 +38,9 @@ internal sealed record ConsistentReply(RequestId Id, ulong Sequence, CallStatus 
 {
     /// <summary>The result of a range read if the status is <see cref="CallStatus.Rows"/>, otherwise null.</summary>
     public RangeRows? Rows { get; init; }
+
+    /// <summary>Whether a write that <see cref="ConsistentOperation.Yields"/> met another proposer.</summary>
+    public bool WasPreempted { get; init; }
 }
 
 /// <summary>The result of a <see cref="ConsistentCall"/>.</summary>
@@ -83,6 +86,16 @@ internal enum CallStatus
 
 /// <summary>Phase 1 for a key. A record is returned only if its ballot exceeds <paramref name="Known"/>.</summary>
 internal sealed record PaxosPrepare(RequestId Id, Key Key, Ballot Ballot, Ballot Known) : Message;
+
+/// <summary>A request for the unused ballot that follows a chosen one, which saves the sender a prepare.</summary>
+/// <remarks>The response is a <see cref="PaxosReply"/>.</remarks>
+internal sealed record BallotRequest(RequestId Id, Key Key, Ballot Chosen) : Message
+{
+    public const int Level = 8;
+}
+
+/// <summary>A voter's notice to its own node of the <see cref="BackgroundPace.Share"/> that its votes allow.</summary>
+internal sealed record VoterLoad(double BackgroundShare) : Message;
 
 /// <summary>Phase 2 for a key.</summary>
 internal sealed record PaxosAccept(RequestId Id, Key Key, Ballot Ballot, Record Record) : Message;

@@ -25,6 +25,9 @@ internal sealed record ConsistentOperation(
     /// <summary>The most rows of the range to read.</summary>
     public int Limit { get; init; }
 
+    /// <summary>Whether the voter rejects the write instead of competing with another proposer. Node-local.</summary>
+    public bool Yields { get; init; }
+
     /// <summary>Whether this is a client's write, the only operation that must not be executed twice.</summary>
     public bool IsWrite => Kind == OperationKind.Write;
 

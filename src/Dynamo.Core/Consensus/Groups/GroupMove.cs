@@ -1,0 +1,68 @@
+namespace Dynamo.Core;
+
+/// <summary>A group's place among the few that a node moves to new owners at a time.</summary>
+/// <remarks>
+/// While a voter copies, reads of the group need rounds and rounds need fetches, so moving all groups at once would
+/// multiply the cost of every request. The place is held from the proposal until no reachable voter is copying. A
+/// stalled copy loses it after a time that grows with the size of the group.
+/// </remarks>
+internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+{
+    private const int ReplicaTimeoutsToHold = 10, ReplicaTimeoutsPerPage = 4;
+
+    private Phase _phase;
+    private int _fromEpoch;
+
+    private enum Phase
+    {
+        Idle,
+        Queued,
+        Moving,
+    }
+
+    public bool IsQueued => _phase == Phase.Queued;
+
+    public bool IsMoving => _phase == Phase.Moving;
+
+    /// <summary>Returns whether the move may be proposed. If not, the reconfigurer is reviewed once it may.</summary>
+    public bool TryStart()
+    {
+        if (_phase != Phase.Idle) return IsMoving;
+        _fromEpoch = group.Configuration.Epoch;
+        _phase = Phase.Queued;
+        if (Node.Moves.TryEnter(this)) Hold();
+        return IsMoving;
+    }
+
+    public void OnPageCopied()
+    {
+        if (IsMoving) WakeAt(DueAt + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsPerPage));
+    }
+
+    public void Review()
+    {
+        if (_phase == Phase.Idle) return;
+        var isCurrent = group.Configuration.Epoch == _fromEpoch;
+        if (isCurrent ? !group.Reconfigurer.MayPropose : IsQueued || !group.Peers.IsAnyVoterCopying()) Stop();
+    }
+
+    public override void OnTimer()
+    {
+        if (IsQueued) Hold();
+        else Stop();
+        group.Review();
+    }
+
+    public override void Stop()
+    {
+        base.Stop();
+        _phase = Phase.Idle;
+        Node.Moves.Exit(this);
+    }
+
+    private void Hold()
+    {
+        _phase = Phase.Moving;
+        WakeAfter(Node.Settings.ReplicaTimeout * ReplicaTimeoutsToHold);
+    }
+}
