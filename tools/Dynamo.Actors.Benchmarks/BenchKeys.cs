@@ -7,11 +7,8 @@ namespace Dynamo.Actors.Benchmarks;
 /// <summary>The keys of a load, which hold either plain values or sets.</summary>
 /// <param name="bucket">The bucket's name.</param>
 /// <param name="elements">The number of elements per set, or 0 for plain values.</param>
-/// <param name="beside">A key whose partition all keys must share, or null for any partition.</param>
-internal sealed class BenchKeys(string bucket, int elements, Key? beside)
+internal sealed class BenchKeys(string bucket, int elements)
 {
-    // At least the partition count of the cluster, so that keys matched here also share a partition there.
-    private const int Partitions = 1024;
     private const int AtOnce = 64;
     private readonly Dictionary<long, Key> _found = [];
 
@@ -19,9 +16,8 @@ internal sealed class BenchKeys(string bucket, int elements, Key? beside)
     public int Elements => elements;
 
     /// <summary>Parses the key options.</summary>
-    public static BenchKeys Read(Arguments arguments, string bucket) => new(
-        bucket, (int)arguments.Number("--elements", 0),
-        arguments.Has("--beside") ? Key.Of(arguments.Text("--beside"), LoadActor.NameOf(0)) : null);
+    public static BenchKeys Read(Arguments arguments, string bucket) =>
+        new(bucket, (int)arguments.Number("--elements", 0));
 
     /// <summary>Returns the key with the given index.</summary>
     public Key At(long number)
@@ -29,8 +25,6 @@ internal sealed class BenchKeys(string bucket, int elements, Key? beside)
         if (_found.TryGetValue(number, out var key)) return key;
         var name = LoadActor.NameOf(number);
         key = elements > 0 ? Key.OfData(TypedBucket.Default, bucket, name) : Key.Of(bucket, name);
-        for (var i = 0; beside is not null && PartitionId.Of(key.Position, Partitions) != PartitionId.Of(beside.Position, Partitions); i++)
-            key = Key.Of(bucket, $"{name}.{i}");
         return _found[number] = key;
     }
 

@@ -11,9 +11,9 @@ namespace Dynamo.Actors.Benchmarks;
 /// <summary>A measured load through <see cref="DynamoClient"/>, with results sent directly to an actor.</summary>
 internal static class ClientBench
 {
-    public const string Usage = "client-bench --contacts HOST:PORT,... [--fallback HOST:PORT,...] [--http URL] [--bucket bench] [--host 127.0.0.1] "
+    public const string Usage = "client-bench --contacts HOST:PORT,... [--http URL] [--bucket bench] [--host 127.0.0.1] "
         + "[--coordinate-gets true] [--routing Owners|AnyNode] [--elements 0: sets of so many are read instead of values] "
-        + "[--beside SET: keys in its partition alone] [--extra nothing|metadata|index: what values have beside their bytes] "
+        + "[--extra nothing|metadata|index: what values have beside their bytes] "
         + "[--session true: runs a load for each line of input]";
 
     public static async Task<int> Run(Arguments arguments)
@@ -26,7 +26,6 @@ internal static class ClientBench
         await using var client = DynamoClient.Start(system, new DynamoClientOptions
         {
             Contacts = arguments.List("--contacts"),
-            FallbackContacts = arguments.Has("--fallback") ? arguments.List("--fallback") : [],
             CoordinateGets = arguments.Text("--coordinate-gets", "false") == "true",
             Routing = Enum.TryParse<RequestRouting>(arguments.Text("--routing", "Owners"), out var routing)
                 ? routing : throw new UsageException($"Unknown --routing value {arguments.Text("--routing")}."),

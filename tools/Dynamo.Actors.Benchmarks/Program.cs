@@ -1,13 +1,11 @@
 using Dynamo.Actors.Benchmarks;
 using Dynamo.Actors.Benchmarks.Consistent;
-using Dynamo.Actors.Benchmarks.DataTypes;
 using Dynamo.Actors.Benchmarks.Frames;
 using Dynamo.Actors.Benchmarks.Journal;
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Actors.Benchmarks.Peers;
 using Dynamo.Actors.Benchmarks.Tables;
 using Dynamo.Actors.Benchmarks.Transactions;
-using Dynamo.Actors.Benchmarks.Watching;
 
 // Akka.NET programs that the bench and chaos tools start as child processes:
 //   client-load   clients that get, put and delete through Dynamo.Client, and write the history of it to standard output
@@ -16,12 +14,9 @@ using Dynamo.Actors.Benchmarks.Watching;
 //   transactions  a session of transfers and range reads, on Dynamo or on etcd
 //   dynamodb      a session of item operations, queries and scans through the DynamoDB API
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
-//   watch         a session of loads on a watched bucket
 //   journal       a session of writes and recoveries of persistent actors, on Dynamo or on PostgreSQL
 //   journal-load  persistent counters that print every acknowledged increment
-//   data-types    a large set and a large map, of Dynamo or of Akka.DistributedData
-//   skeleton, ddata
-//                 the baselines: nodes, which print "ready" and run until their input ends, and with
+//   skeleton      the baseline: nodes, which print "ready" and run until their input ends, and with
 //                 --role client the same measured load on them
 // A measured load prints "measuring" when its warm-up ends, and ends with one line of JSON.
 // A session runs one measured load for each line of options on its standard input.
@@ -42,18 +37,12 @@ try
             return await TablesBench.Run(arguments);
         case "peers":
             return await PeersBench.Run(arguments);
-        case "watch":
-            return await WatchBench.Run(arguments);
         case "journal":
             return await JournalBench.Run(arguments);
         case "journal-load":
             return await CounterLoad.Run(arguments);
-        case "data-types":
-            return await DataTypesBench.Run(arguments);
         case "skeleton":
             return await SkeletonNode.Run(arguments);
-        case "ddata":
-            return await ReplicatedNode.Run(arguments);
         default:
             throw new UsageException("Specify one of these commands:");
     }
@@ -68,13 +57,10 @@ catch (UsageException wrong)
           {TransactionsBench.Usage}
           {TablesBench.Usage}
           {PeersBench.Usage}
-          {WatchBench.Usage}
           {JournalBench.Usage}
           {CounterLoad.Usage}
-          {DataTypesBench.Usage}
           {SkeletonNode.Usage}
-          {ReplicatedNode.Usage}
-          skeleton|ddata --role client --nodes HOST:PORT,...
+          skeleton --role client --nodes HOST:PORT,...
         A measured load also takes
         {LoadPlan.Usage}
         """);

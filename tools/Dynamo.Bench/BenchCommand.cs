@@ -26,7 +26,7 @@ internal sealed class BenchCommand : RootCommand
         Optional scenarios (select with --only):
         {Describe(Scenario.All.Where(static s => !s.IsDefault))}
 
-        A prefix selects a group: "sizes" runs every "sizes-*" scenario. "peers" does not include "peers-growth".
+        A prefix selects a group: "places" runs every "places-*" scenario. "peers" does not include "peers-growth".
         The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
         The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60; dynamodb-patterns to --keys 20000.
         The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
@@ -39,6 +39,8 @@ internal sealed class BenchCommand : RootCommand
           ./build.sh bench --only compare --beside OLD/Dynamo.Node.dll --rounds 1 --seconds 3 --turns 20
           ./build.sh bench --only peers --stores dynamo,etcd --rows mixed,reads
           ./build.sh bench --only peers --rounds 3 --turns 1 --seconds 8 --chart peers.svg
+          ./build.sh bench --only availability --targets table,etcd --events none,freeze
+          ./build.sh bench --only dynamodb-patterns --patterns get,put --beside OLD/Dynamo.Node.dll
           sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
@@ -88,7 +90,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<string[]> _beside = new("--beside")
     {
-        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with compare and peers.",
+        Description = "Also measure this Dynamo.Node.dll of another build. Repeatable with compare, peers and dynamodb-patterns.",
         HelpName = "FILE",
     };
 
@@ -194,7 +196,7 @@ internal sealed class BenchCommand : RootCommand
         if (builds.Length == 0 && scenarios.Any(static s => s.RequiresOtherBuild))
             return "The compare scenarios require --beside with the Dynamo.Node.dll of another build.";
         return builds.Length > 1 && !scenarios.All(static s => s.ComparesBuilds)
-            ? "--beside can be repeated only with the compare and peers scenarios."
+            ? "--beside can be repeated only with the compare, peers and dynamodb-patterns scenarios."
             : null;
     }
 
@@ -256,9 +258,6 @@ internal sealed class BenchCommand : RootCommand
             // Cloud disks have burst credits, so compared runs must start with the same balance.
             Rest = TimeSpan.FromSeconds(rest),
             Hints = isQuick ? 10_000 : 100_000,
-            // Writing 100,000 keys into DistributedData takes minutes.
-            KeyCounts = isQuick ? [1_000, 10_000] : [1_000, 10_000, 100_000],
-            LargeValues = isQuick ? [0, 400] : [0, 400, 4_000],
             GrowthKeys = isQuick ? [10_000, 100_000] : [10_000, 1_000_000],
             IndexedKeys = isQuick ? [10_000, 100_000] : [10_000, 100_000, 1_000_000],
         };

@@ -41,17 +41,11 @@ internal sealed record BenchEnvironment
     /// <summary>The number of hints in the hinted handoff benchmark.</summary>
     public required int Hints { get; init; }
 
-    /// <summary>Numbers of keys at which DistributedData and Dynamo are compared.</summary>
-    public required IReadOnlyList<int> KeyCounts { get; init; }
-
     /// <summary>The small and the large key count of the growth scenario.</summary>
     public required IReadOnlyList<int> GrowthKeys { get; init; }
 
     /// <summary>The key counts at which secondary index queries are measured.</summary>
     public required IReadOnlyList<int> IndexedKeys { get; init; }
-
-    /// <summary>The numbers of large values stored next to the measured small ones. The first is 0.</summary>
-    public required IReadOnlyList<int> LargeValues { get; init; }
 
     /// <summary>The stores, rows and key count of the peers scenarios.</summary>
     public PeersOptions Peers { get; init; } = new();

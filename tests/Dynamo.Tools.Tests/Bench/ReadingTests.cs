@@ -74,7 +74,6 @@ public sealed class ReadingTests
     {
         Assert.Equal(["memory", "idle"], BenchCommand.Choose("idle, memory", out var error).Select(static s => s.Name));
         Assert.Null(error);
-        Assert.Equal(["sizes-values", "sizes-beside"], BenchCommand.Choose("sizes", out _).Select(static s => s.Name));
         Assert.Equal(["indexes-puts", "indexes-queries"], BenchCommand.Choose("indexes", out _).Select(static s => s.Name));
         BenchCommand.Choose("memory,memmory", out error);
         Assert.Contains("memmory", error, StringComparison.Ordinal);

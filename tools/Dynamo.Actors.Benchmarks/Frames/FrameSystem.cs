@@ -5,7 +5,7 @@ using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Frames;
 
-/// <summary>Creates the baselines' actor systems, which use Akka.Remote with default settings.</summary>
+/// <summary>Creates the baseline's actor systems, which use Akka.Remote with default settings.</summary>
 internal static class FrameSystem
 {
     /// <summary>The names of the actor system and of the actor that receives client requests.</summary>
@@ -23,9 +23,9 @@ internal static class FrameSystem
         }
         """;
 
-    /// <summary>Starts a system on a loopback port (0 picks a free one), with optional extra HOCON.</summary>
-    public static ActorSystem Start(long port, string more = "") => ActorSystem.Create(
-        Name, ConfigurationFactory.ParseString($"{more}\nakka.remote.dot-netty.tcp.port = {port}")
+    /// <summary>Starts a system on a loopback port (0 picks a free one).</summary>
+    public static ActorSystem Start(long port) => ActorSystem.Create(
+        Name, ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.port = {port}")
             .WithFallback(ConfigurationFactory.ParseString(Remote)));
 
     /// <summary>Returns a reference to a top-level actor of a remote system.</summary>

@@ -48,24 +48,6 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
         if (started > count) _elapsed = _times.Elapsed;
     });
 
-    /// <summary>Starts puts at the plan's rate, regardless of how many are in flight.</summary>
-    /// <param name="count">The number of puts, which must fit into the plan's duration.</param>
-    /// <param name="put">Performs the put with the given sequence number.</param>
-    public Task RunOpenLoop(int count, Func<int, Task> put) => Measure(async () =>
-    {
-        var puts = new List<Task>(count);
-        await Task.Factory.StartNew(
-            () => _times.Tick(StartDue, CancellationToken.None),
-            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        await Task.WhenAll(puts);
-
-        void StartDue()
-        {
-            while (puts.Count < count && _times.DueAt(puts.Count) is var due && due <= Stopwatch.GetTimestamp())
-                puts.Add(Record(BenchOperation.Put, due, put(puts.Count)));
-        }
-    });
-
     /// <summary>Records failures that were detected outside of the operations.</summary>
     public void Fail(string error, long count)
     {

@@ -21,7 +21,7 @@ internal sealed record BenchReport(
     [
         (Sample.GetMean, "get mean"), ("get_p50_ms", "p50"), ("get_p99_ms", "p99"), (Sample.GetP999, "p99.9"),
         (Sample.PutMean, "put mean"), ("put_p50_ms", "p50"), ("put_p99_ms", "p99"), (Sample.PutP999, "p99.9"),
-        ("mib_per_second", "MiB/s"), (Sample.ClientMicroseconds, "client us"), (Sample.NodesMicroseconds, "nodes us"),
+        (Sample.ClientMicroseconds, "client us"), (Sample.NodesMicroseconds, "nodes us"),
     ];
 
     /// <summary>Summarizes the samples of all rounds.</summary>

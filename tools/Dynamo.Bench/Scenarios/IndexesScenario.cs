@@ -109,7 +109,7 @@ internal static class IndexesScenario
         // Warm up with one reader, so that JIT and heap growth are not attributed to the slow readers.
         var (_, alone) = await Read();
         var before = await Memory(fleet, cancel);
-        var slow = Enumerable.Range(0, SlowReaders).Select(_ => ListsScenario.Read(slowly, range, SlowBytes, Pause, stop.Token)).ToList();
+        var slow = Enumerable.Range(0, SlowReaders).Select(_ => CountKeys(slowly, range, SlowBytes, Pause, stop.Token)).ToList();
         var (began, most, fast) = (Stopwatch.GetTimestamp(), 0L, Read());
         for (; !fast.IsCompleted || Stopwatch.GetElapsedTime(began) < Watched; await Task.Delay(Pause, cancel)) most = Math.Max(most, await Memory(fleet, cancel));
         var (found, took) = await fast;
@@ -125,10 +125,35 @@ internal static class IndexesScenario
         async Task<(long Found, TimeSpan Took)> Read()
         {
             var from = Stopwatch.GetTimestamp();
-            return (await ListsScenario.Read(quickly, range, 64 * 1024, TimeSpan.Zero, cancel), Stopwatch.GetElapsedTime(from));
+            return (await CountKeys(quickly, range, 64 * 1024, TimeSpan.Zero, cancel), Stopwatch.GetElapsedTime(from));
         }
     }
 
     private static async Task<long> Memory(NodeFleet fleet, CancellationToken cancel) =>
         (await fleet.Get(0, "/stats", cancel))?.GetProperty("memory_total").GetInt64() >> 20 ?? 0;
+
+    /// <summary>
+    /// Reads a streamed key listing in chunks of <paramref name="bytes"/>, pausing after each, and returns the key
+    /// count. It counts quoted strings and subtracts the JSON field name of each page.
+    /// </summary>
+    private static async Task<long> CountKeys(HttpClient http, Uri list, int bytes, TimeSpan pause, CancellationToken cancel)
+    {
+        var (quotes, pages, buffer) = (0L, 0L, new byte[bytes]);
+        try
+        {
+            await using var body = await http.GetStreamAsync(list, cancel);
+            for (int read; (read = await body.ReadAsync(buffer, cancel)) > 0;)
+            {
+                quotes += buffer.AsSpan(0, read).Count((byte)'"');
+                pages += buffer.AsSpan(0, read).Count((byte)'{');
+                if (pause > TimeSpan.Zero) await Task.Delay(pause, cancel);
+            }
+        }
+        catch (OperationCanceledException) when (pause > TimeSpan.Zero)
+        {
+            // Slow readers end by cancellation.
+        }
+
+        return (quotes / 2) - pages;
+    }
 }

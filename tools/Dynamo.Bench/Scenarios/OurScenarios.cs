@@ -13,15 +13,6 @@ internal static class OurScenarios
 
     public static IAsyncEnumerable<Sample> Durable(BenchEnvironment env, CancellationToken cancel) => OverClient(env, "durable", "sqlite", cancel);
 
-    public static async IAsyncEnumerable<Sample> Keys(BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        await using var fleet = await NodeFleet.Start(env, Nodes, "memory", cancel);
-        foreach (var keys in env.KeyCounts)
-        {
-            yield return await Load.Measure(env, $"keys {keys}", fleet, Client(fleet), ["--in-flight", "256", "--keys", $"{keys}"], cancel);
-        }
-    }
-
     /// <summary>The command line of a client of these nodes.</summary>
     public static string[] Client(NodeFleet fleet) => ["client-bench", "--contacts", fleet.Contacts, "--http", fleet.UrlOf(0)];
 

@@ -40,7 +40,7 @@ internal static class PatternsScenario
         new("local-10", "query", Sample.OpsPerSecond, Goal.AtLeast(0.5)),
         new("scan-10", "query", Sample.OpsPerSecond, Goal.AtLeast(0.25)),
         new("hot", "update", Sample.OpsPerSecond, Goal.AtLeast(1)),
-        new(PartiQl, "get", Sample.OpsPerSecond),
+        new(PartiQl, "get", Sample.OpsPerSecond, Goal.AtLeast(0.8)),
         new("insert", "put", Sample.OpsPerSecond),
         new("put-10kb", "put", Sample.OpsPerSecond),
     ];

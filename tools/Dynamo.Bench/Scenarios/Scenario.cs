@@ -41,8 +41,6 @@ internal sealed record Scenario(
         new("skeleton", true, "a bare quorum over Akka.Remote, batched: dictionaries, no versions, no storage", PeerScenarios.Skeleton),
         new("memory", true, "three nodes in memory, over Dynamo.Client", OurScenarios.Memory),
         new("durable", true, "three nodes on SQLite, every write durable, over Dynamo.Client", OurScenarios.Durable),
-        new("ddata", true, "Akka.DistributedData, majority reads and writes, at 1,000, 10,000 and 100,000 keys", PeerScenarios.DistributedData),
-        new("keys", true, "three nodes in memory, over Dynamo.Client, at the same numbers of keys", OurScenarios.Keys),
         new("disk", false, "the disk alone: pages written and flushed at the rate that 500 requests a second need", DiskScenario.Round),
         new("engines-throughput", false, "three nodes on sqlite, then on akka-persistence, over Dynamo.Client", EnginesScenario.Throughput),
         new("engines-recovery", false, "restart of a killed node with 1,000,000 keys, and conversion between engines", EnginesScenario.Recovery),
@@ -51,13 +49,8 @@ internal sealed record Scenario(
         new("idle", false, "CPU usage of three idle nodes", RateScenarios.Idle),
         new("background", false, "500 requests a second with and without a join, a repair and a replay of 100,000 hints", BackgroundScenario.Round),
         new("growth", false, "latency at 10,000 and 1,000,000 keys, memory of an idle key, messages for each operation at 3 and 9 nodes", GrowthScenario.Round),
-        new("sizes-values", false, "gets and puts of 100 bytes to 1 MiB on SQLite, compared with the raw disk", SizesScenario.Round),
-        new("sizes-beside", false, "small keys beside 0, 400 and 4,000 values of 1 MiB, in turn", NeighboursScenario.Round),
-        new("data-types", false, "a set of 10,000 elements and a map of 1,000 fields, beside Akka.DistributedData's; many sets; gets beside reads of 100,000 elements", DataTypesScenario.Round),
-        new("lists", false, "500 requests a second while 1,000,000 keys are listed by one fast and thirty slow readers", ListsScenario.Round),
         new("indexes-puts", false, "durable puts with two index fields, with the same strings as metadata, and with neither", IndexesScenario.Puts),
         new("indexes-queries", false, "10 hits among 10,000, 100,000 and 1,000,000 keys, and a range of 100,000 with slow readers", IndexesScenario.Queries),
-        new("settings", false, "500 requests a second while thousands of buckets get properties, one after the other", SettingsScenario.Round),
         new(
             "consistent", false, "compare-and-set and linearizable reads on three nodes and on three etcd members",
             ConsistentScenario.Round)
@@ -101,9 +94,6 @@ internal sealed record Scenario(
             SkippedParts = AvailabilityScenario.SkippedParts,
             Schedule = AvailabilityScenario.Schedule,
         },
-        new(
-            "watch", false, "event latency; throughput with 100 watchers of the whole bucket, or of 1% of it each",
-            WatchScenario.Round),
         new(
             "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
             JournalScenario.Round)
@@ -161,10 +151,6 @@ internal sealed record Scenario(
         {
             SkipReason = LinksScenario.SkipReason,
         },
-        new("linked", false, "two linked clusters of three, 80 ms from each other: what the link costs, and the loss and recovery of one cluster", LinkedScenario.Round)
-        {
-            SkipReason = LinksScenario.SkipReason,
-        },
     ];
 
     /// <summary>The comparisons in the report.</summary>
@@ -175,22 +161,13 @@ internal sealed record Scenario(
         new("durable 64", "skeleton 64", Sample.OpsPerSecond, Goal.AtLeast(0.4)),
         new("durable 256", "skeleton 256", Sample.OpsPerSecond, Goal.AtLeast(0.2)),
         new(EnginesScenario.ThroughputOf(EnginesScenario.Persistence), EnginesScenario.ThroughputOf("sqlite"), Sample.OpsPerSecond),
-        new("keys 1000", "ddata 1000", Sample.OpsPerSecond),
-        new("keys 10000", "ddata 10000", Sample.OpsPerSecond),
-        new("keys 100000", "ddata 100000", Sample.OpsPerSecond, Goal.AtLeast(10)),
         new(LinksScenario.Client, LinksScenario.Server, Sample.GetMean, Goal.AtMost(0.6)),
         new(LinksScenario.Client, LinksScenario.Server, Sample.GetP999, Goal.AtMost(0.6)),
         new(LinksScenario.Client, LinksScenario.Server, Sample.PutMean, Goal.Lower),
         new(LinksScenario.Client, LinksScenario.Server, Sample.PutP999),
-        new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.SetAdd),
-        new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.SetRead),
-        new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.MapSet),
-        new(DataTypesScenario.Ours, DataTypesScenario.Theirs, DataTypesScenario.MapRead),
         new("join", "calm before join", Sample.AllP999, Goal.SmallIncrease),
         new("repair", "calm before repair", Sample.AllP999, Goal.SmallIncrease),
         new("hints", "calm before hints", Sample.AllP999, Goal.SmallIncrease),
-        new("lists", "calm before lists", Sample.AllP99),
-        new("settings", "calm before settings", Sample.GetP99, Goal.AtMost(2)),
         new(GrowthScenario.OfKeys(1_000_000), GrowthScenario.OfKeys(10_000), Sample.AllP50, Goal.AtMost(1.3)),
         new(GrowthScenario.OfKeys(1_000_000), GrowthScenario.OfKeys(10_000), Sample.AllP99, Goal.AtMost(1.3)),
         // Quick runs use only ten times the keys, so this comparison has no goal.
@@ -202,22 +179,14 @@ internal sealed record Scenario(
         new(IndexesScenario.Among(1_000_000), IndexesScenario.Among(10_000), IndexesScenario.FindP50, Goal.AtMost(1.3)),
         new(IndexesScenario.Among(1_000_000), IndexesScenario.Among(10_000), IndexesScenario.FindP99),
         new(IndexesScenario.Among(100_000), IndexesScenario.Among(10_000), IndexesScenario.FindP50),
-        new(NeighboursScenario.Beside(400), NeighboursScenario.Beside(0), Sample.OpsPerSecond, Goal.AtLeast(0.9)),
-        new(NeighboursScenario.Beside(4_000), NeighboursScenario.Beside(0), Sample.OpsPerSecond, Goal.AtLeast(0.9)),
         // The 2% allows for occasional retries and read repairs when nine processes share the CPUs.
         new(GrowthScenario.OfNodes(9, true), GrowthScenario.OfNodes(3, true), GrowthScenario.MessagesPerOperation, Goal.AtMost(1.02)),
         // A non-owner queries three remote replicas instead of two, or forwards the put to an owner.
         new(GrowthScenario.OfNodes(9, false), GrowthScenario.OfNodes(3, false), GrowthScenario.MessagesPerOperation, Goal.AtMostMore(2)),
-        .. from region in LinkedScenario.Places
-           from figure in (string[])[Sample.GetP50, Sample.GetP99, Sample.PutP50, Sample.PutP99]
-           select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), figure, Goal.AtMost(1.2)),
-        .. from region in LinkedScenario.Places
-           select new Comparison(LinkedScenario.Requests(region, true), LinkedScenario.Requests(region, false), Sample.OpsPerSecond),
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
-        .. WatchScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
     ];
@@ -228,11 +197,8 @@ internal sealed record Scenario(
         new("latency", Sample.AllP999, 10),
         new("kill", Sample.AllP999, 30),
         new("idle", Sample.Processors, 0.05),
-        new(LinkedScenario.Shown, LinkedScenario.ShownMax, 1000),
-        new(LinkedScenario.Back, LinkedScenario.Times, 2),
         .. AvailabilityScenario.Limits,
         PatternsScenario.Limit,
-        .. WatchScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
     ];
