@@ -86,7 +86,7 @@ internal static class PatternsScenario
             foreach (var table in supported.Select(static pattern => pattern.Table).Distinct())
             {
                 var fill = new Pattern(table, table, "get", InFlight: 1);
-                await session.Preload(fill.Options(table == Empty ? 1 : items), cancel);
+                await session.Preload(fill.OptionsWithoutMix(table == Empty ? 1 : items), cancel);
             }
 
             // Cold nodes may shed load, so only the failures of the measurements count.
@@ -98,9 +98,10 @@ internal static class PatternsScenario
     private sealed record Pattern(
         string Name, string Table, string Workload, bool Writes = false, int InFlight = 32, int ValueBytes = 1000)
     {
-        public string Options(int items) =>
-            $"--table {Table} --workload {Workload} --mix {(Writes ? "put" : "get")} --in-flight {InFlight} "
-            + $"--value-bytes {ValueBytes} "
+        public string Options(int items) => $"{OptionsWithoutMix(items)} --mix {(Writes ? "put" : "get")}";
+
+        public string OptionsWithoutMix(int items) =>
+            $"--table {Table} --workload {Workload} --in-flight {InFlight} --value-bytes {ValueBytes} "
             + (Table == Tiny ? "--keys 10" : $"--keys {items} --per-partition {PerPartition}");
     }
 }
