@@ -31,9 +31,10 @@ internal static class RowScans
     /// <summary>Returns a page of a partition's keys in order, each with its record if that is cheap to read.</summary>
     /// <remarks>Corrupt records and large values are treated as in <see cref="ScanBetween"/>.</remarks>
     public static IReadOnlyList<(Key Key, StoredRecord? Stored)> ScanAll(
-        this INodeStore store, PartitionId partition, Key after, int limit, int? valueBytes) => store is IRowScanner scanner
-        ? scanner.ScanAll(partition, after, limit, valueBytes)
-        : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
+        this INodeStore store, PartitionId partition, Key after, int limit, int? valueBytes = 0) =>
+        store is IRowScanner scanner
+            ? scanner.ScanAll(partition, after, limit, valueBytes)
+            : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
 
     /// <summary>Returns the keys within some bounds in order, each with its record, or null if it must be read singly.</summary>
     /// <remarks>
