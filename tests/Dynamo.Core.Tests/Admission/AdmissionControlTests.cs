@@ -13,7 +13,7 @@ public class AdmissionControlTests
     [Fact]
     public void Low_queueing_delay_keeps_the_limit_at_the_maximum()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         Feed(control, Short, inFlight: 5_000, windows: 100);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
     }
@@ -21,7 +21,7 @@ public class AdmissionControlTests
     [Fact]
     public void One_late_request_drops_the_limit_to_the_minimum_and_the_next_fast_one_restores_it()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         control.OnLag(Settings.QueueTarget * 2, 5_000, _now);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
         control.OnLag((Settings.QueueTarget * 2) + TimeSpan.FromMicroseconds(1), 5_000, _now);
@@ -34,7 +34,7 @@ public class AdmissionControlTests
     [Fact]
     public void The_last_requests_of_a_burst_do_not_leave_the_limit_lowered()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         control.OnLag(Settings.QueueTarget * 3, Settings.MinRequestsInFlight + 1, _now);
         Assert.Equal(Settings.MinRequestsInFlight, control.Limit);
         control.OnLag(Settings.QueueTarget * 3, Settings.MinRequestsInFlight, _now);
@@ -44,7 +44,7 @@ public class AdmissionControlTests
     [Fact]
     public void A_late_request_never_raises_the_limit()
     {
-        var narrow = new AdmissionControl(Settings with { MaxRequestsInFlight = 8 });
+        var narrow = WithoutBursts(Settings with { MaxRequestsInFlight = 8 });
         narrow.OnLag(Long * 2, 8, _now);
         Assert.Equal(8, narrow.Limit);
     }
@@ -52,7 +52,7 @@ public class AdmissionControlTests
     [Fact]
     public void The_limit_falls_only_after_two_consecutive_slow_windows()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         for (var i = 0; i < 20; i++) control.OnLag(Short, 900, _now);
         Feed(control, Long, inFlight: 900, windows: 1);
         Assert.Equal(Settings.MaxRequestsInFlight, control.Limit);
@@ -66,7 +66,7 @@ public class AdmissionControlTests
     [Fact]
     public void The_limit_falls_to_the_minimum_within_two_seconds_and_recovers_automatically()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         Feed(control, Long, inFlight: 10_000, windows: 20);
         Assert.Equal(Settings.MinRequestsInFlight, control.Limit);
         Feed(control, Long, inFlight: 10, windows: 20);
@@ -80,7 +80,7 @@ public class AdmissionControlTests
     {
         foreach (var (slow, falls) in ((int, bool)[])[(10, false), (11, true)])
         {
-            var control = new AdmissionControl(Settings);
+            var control = WithoutBursts(Settings);
             for (var window = 0; window < 3; window++)
             {
                 for (var i = 0; i < 99; i++) control.OnLag(i < slow ? Long : Short, 100, _now);
@@ -95,7 +95,7 @@ public class AdmissionControlTests
     [Fact]
     public void A_maximum_below_the_minimum_takes_precedence()
     {
-        var control = new AdmissionControl(Settings with { MaxRequestsInFlight = 8 });
+        var control = WithoutBursts(Settings with { MaxRequestsInFlight = 8 });
         Feed(control, Long, inFlight: 8, windows: 20);
         Assert.Equal((8, 8), (control.Limit, control.ForwardedLimit));
     }
@@ -103,7 +103,7 @@ public class AdmissionControlTests
     [Fact]
     public void Forwarded_requests_pass_up_to_twice_the_limit()
     {
-        var control = new AdmissionControl(Settings);
+        var control = WithoutBursts(Settings);
         Assert.Equal(Settings.MaxRequestsInFlight, control.ForwardedLimit);
         Feed(control, Long, inFlight: 10_000, windows: 20);
         Assert.Equal(control.Limit * 2, control.ForwardedLimit);
@@ -134,6 +134,9 @@ public class AdmissionControlTests
         Assert.True(server.Lags[^1] < TimeSpan.FromMilliseconds(50));
     }
 
+    // These are the rules for lasting overload. BurstTests covers the time before they apply.
+    private static AdmissionControl WithoutBursts(NodeSettings settings) => new(settings, burstLength: TimeSpan.Zero);
+
     private void Feed(AdmissionControl control, TimeSpan lag, int inFlight, int windows)
     {
         for (; windows > 0; windows--)
@@ -147,7 +150,7 @@ public class AdmissionControlTests
     // First come, first served, a fixed time each.
     private sealed class Server(int perSecond)
     {
-        private readonly AdmissionControl _control = new(Settings);
+        private readonly AdmissionControl _control = WithoutBursts(Settings);
         private readonly Queue<Instant> _queue = new();
         private long _micros = Begin.Microseconds * perSecond;
         private long _done = Begin.Microseconds * perSecond;

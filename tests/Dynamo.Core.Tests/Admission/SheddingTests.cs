@@ -16,7 +16,7 @@ public class SheddingTests
     {
         var cluster = new VirtualCluster(nodes: 3, settings: OneAtATime);
         var (node, key) = (cluster.Nodes[0], Key.Of("b", "k"));
-        Overload(cluster, node, key);
+        Overload(cluster, key, node);
         cluster.Wire = static (_, _, message) => message is not (ReplicaPut or ReplicaGet or ReplicaDigest);
         var first = cluster.Begin(node, new PutRequest(key, default, new Value(), PutOptions.None));
         var sent = new List<Message>();
@@ -38,7 +38,7 @@ public class SheddingTests
     {
         var cluster = new VirtualCluster(nodes: 3, settings: OneAtATime);
         var (node, key) = (cluster.Nodes[0], Key.Of("b", "k"));
-        Overload(cluster, node, key);
+        Overload(cluster, key, node);
         cluster.Wire = static (_, _, _) => false;
         var arrival = new Arrival(cluster.Now, IsTraced: false);
         Assert.Equal([null, typeof(Overloaded), null], ((Arrival[])[arrival, arrival, arrival with { HasPassedDoor = true }]).Select(OutcomeType));
@@ -76,7 +76,7 @@ public class SheddingTests
         var key = Key.Of("b", "k");
         var owners = cluster.Ring.PreferenceList(cluster.Ring.PartitionOf(key), 3);
         var nonOwner = cluster.Nodes.First(node => !owners.Contains(node));
-        foreach (var owner in owners) Overload(cluster, owner, key);
+        Overload(cluster, key, [.. owners]);
         // Each owner has two requests that do not end: one of its own, and one that was forwarded.
         cluster.Wire = (from, _, message) => !(owners.Contains(from) && message is ReplicaPut or ReplicaGet or ReplicaDigest);
         foreach (var owner in owners)
@@ -144,19 +144,19 @@ public class SheddingTests
         Assert.True(Assert.IsType<Unavailable>(coordinator.Outcome).MayTakeEffect);
     }
 
-    // Requests that have waited a second for their turn bring the limit down to the floor.
-    private static void Overload(VirtualCluster cluster, NodeId node, Key key)
+    // Requests that have waited a second for their turn use up the burst allowance, and bring the limit to the floor.
+    private static void Overload(VirtualCluster cluster, Key key, params NodeId[] nodes)
     {
-        for (var window = 0; window < 5; window++)
+        for (var window = 0; window < 60; window++)
         {
-            for (var i = 0; i < 25; i++)
+            foreach (var node in nodes.SelectMany(static node => Enumerable.Repeat(node, 25)))
                 cluster.Machine(node).Request(
                     new GetRequest(key, new GetOptions { R = QuorumSize.One }), cluster.Now, new Effects(),
                     new Arrival(cluster.Now + TimeSpan.FromSeconds(-1), IsTraced: false));
             cluster.Run(AdmissionControl.Window);
         }
 
-        Assert.Equal(1, cluster.Machine(node).Admission.Limit);
+        Assert.All(nodes, node => Assert.Equal(1, cluster.Machine(node).Admission.Limit));
     }
 
     private PutCoordinator Begin(out CoordinateWrite own)
