@@ -19,18 +19,33 @@ internal sealed class ItemQueue(TimeProvider time)
     private readonly Dictionary<Key, Waiters?> _busy = [];
 
     /// <summary>Waits for an item's turn. Returns false at the timeout; otherwise call <see cref="Leave"/>.</summary>
-    public ValueTask<bool> Enter(Key key, TimeSpan timeout)
+    public async ValueTask<bool> Enter(Key key, TimeSpan timeout) =>
+        await Enter(key, timeout, write: null).ConfigureAwait(false) == Turn.Granted;
+
+    /// <summary>Waits for an item's turn, or until the request that has it takes the given write.</summary>
+    public ValueTask<Turn> Enter(Key key, TimeSpan timeout, PendingWrite? write)
     {
-        TaskCompletionSource<TimeSpan> turn;
+        TaskCompletionSource<TimeSpan?> turn;
         lock (_lock)
         {
-            if (_busy.TryAdd(key, null)) return new ValueTask<bool>(true);
-            turn = new TaskCompletionSource<TimeSpan>(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (_busy.TryAdd(key, null)) return new ValueTask<Turn>(Turn.Granted);
+            turn = new TaskCompletionSource<TimeSpan?>(TaskCreationOptions.RunContinuationsAsynchronously);
             var waiters = _busy[key] ??= new Waiters { TurnBeganAt = time.GetTimestamp() };
-            waiters.Queue.Enqueue(turn);
+            waiters.Queue.Enqueue((turn, write));
         }
 
-        return new ValueTask<bool>(Wait(turn, timeout));
+        return new ValueTask<Turn>(Wait(turn, timeout));
+    }
+
+    /// <summary>Fills a list with waiting writes, stopping at a transaction. The caller must have the turn.</summary>
+    public void TakeWrites(Key key, List<PendingWrite> writes, int maxWrites)
+    {
+        lock (_lock)
+        {
+            if (_busy[key]?.Queue is not { } queue) return;
+            while (writes.Count < maxWrites && queue.TryPeek(out var next) && next.Write is { } write)
+                if (queue.Dequeue().Turn.TrySetResult(null)) writes.Add(write);
+        }
     }
 
     /// <summary>Passes an item's turn to the request that has waited longest.</summary>
@@ -43,7 +58,7 @@ internal sealed class ItemQueue(TimeProvider time)
                 var pause = ++waiters.Turns % TurnsBetweenPauses == 0 ? PauseAfter(waiters.TurnBeganAt) : TimeSpan.Zero;
                 waiters.TurnBeganAt = time.GetTimestamp();
                 while (waiters.Queue.TryDequeue(out var next))
-                    if (next.TrySetResult(pause)) return;
+                    if (next.Turn.TrySetResult(pause)) return;
             }
 
             _busy.Remove(key);
@@ -53,23 +68,36 @@ internal sealed class ItemQueue(TimeProvider time)
     private TimeSpan PauseAfter(long turnBeganAt) =>
         TimeSpan.FromTicks(Math.Clamp(time.GetElapsedTime(turnBeganAt).Ticks, MinPause.Ticks, MaxPause.Ticks));
 
-    private async Task<bool> Wait(TaskCompletionSource<TimeSpan> turn, TimeSpan timeout)
+    private async Task<Turn> Wait(TaskCompletionSource<TimeSpan?> turn, TimeSpan timeout)
     {
         await ((Task)turn.Task).WaitAsync(timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // A turn that arrives together with the timeout is taken, because nothing else would pass it on.
-        if (turn.TrySetCanceled()) return false;
-        await Task.Delay(await turn.Task.ConfigureAwait(false), time).ConfigureAwait(false);
-        return true;
+        if (turn.TrySetCanceled()) return Turn.TimedOut;
+        if (await turn.Task.ConfigureAwait(false) is not { } pause) return Turn.Combined;
+        await Task.Delay(pause, time).ConfigureAwait(false);
+        return Turn.Granted;
     }
 
     private sealed class Waiters
     {
-        /// <summary>The waiting requests. Each is completed with the pause that it must make.</summary>
-        public Queue<TaskCompletionSource<TimeSpan>> Queue { get; } = new();
+        /// <summary>The waiting requests. Each gets the pause that it must make, or null if it is combined.</summary>
+        public Queue<(TaskCompletionSource<TimeSpan?> Turn, PendingWrite? Write)> Queue { get; } = new();
 
         public int Turns { get; set; }
 
         public long TurnBeganAt { get; set; }
     }
+}
+
+/// <summary>The result of waiting in an <see cref="ItemQueue"/>.</summary>
+internal enum Turn
+{
+    /// <summary>The request has the turn, and must call <see cref="ItemQueue.Leave"/>.</summary>
+    Granted,
+
+    /// <summary>The request that has the turn has taken the write, and reports its result.</summary>
+    Combined,
+
+    TimedOut,
 }

@@ -22,31 +22,13 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     /// <param name="needsOldItem">Whether the result must have the old item even if the write does not need it.</param>
     public async Task<ItemChange> Apply(ApiCall call, ItemWrite write, bool needsOldItem)
     {
-        var key = write.Key;
-        var isBlind = write.IsBlind && !needsOldItem;
-        await Enter(call, key).ConfigureAwait(false);
-        try
-        {
-            while (true)
-            {
-                var old = isBlind ? null : await Read(key, call.Remaining).ConfigureAwait(false);
-                var table = await call.Catalog.Get(write.Table.Name).ConfigureAwait(false);
-                var change = write.On(table).Evaluate(old?.Item);
-                if (!isBlind && change is { Old: null, New: null }) return change;
+        var pending = new PendingWrite(call, write, needsOldItem);
+        var turn = await _queue.Enter(write.Key, TimeToWait(call), pending).ConfigureAwait(false);
+        if (turn == Turn.TimedOut) throw OutOfTime();
 
-                // Only a failed comparison repeats the loop. After an unknown outcome Write throws, because another
-                // evaluation could apply an ADD twice, or fail the condition on this request's own write.
-                var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
-                var written = Write(key, change.Encode(), condition, old?.Context ?? default, TimeToWrite(call));
-                if (!await written.ConfigureAwait(false)) continue;
-                await Reindexing.AfterWrite(call, key, change).ConfigureAwait(false);
-                return change;
-            }
-        }
-        finally
-        {
-            _queue.Leave(key);
-        }
+        // The turn can outlast this call, if it has taken writes with later deadlines.
+        if (turn == Turn.Granted) _ = new CombinedWrite(_queue, pending).Run();
+        return await pending.Result.ConfigureAwait(false);
     }
 
     /// <summary>Runs an action while no other request of this node changes the given items.</summary>
@@ -58,7 +40,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
             // All requests enter in the same order, so they cannot deadlock.
             foreach (var key in keys.Order())
             {
-                await Enter(call, key).ConfigureAwait(false);
+                if (!await _queue.Enter(key, TimeToWait(call)).ConfigureAwait(false)) throw OutOfTime();
                 entered.Add(key);
             }
 
@@ -74,29 +56,14 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     public static TimeSpan TimeToWrite(ApiCall call) =>
         call.Remaining is var remaining && remaining > ReserveOf(call) ? remaining : throw OutOfTime();
 
-    private static TimeSpan ReserveOf(ApiCall call) => call.Service.RequestTimeout * WriteReserve;
+    /// <summary>Returns whether a call has enough time left for a write.</summary>
+    public static bool HasTimeToWrite(ApiCall call) => call.Remaining > ReserveOf(call);
 
-    private static ApiException OutOfTime() => ApiException.Throttling(
+    /// <summary>Returns the error for a call that has too little time left for a write.</summary>
+    public static ApiException OutOfTime() => ApiException.Throttling(
         "Nothing was written: the item has too many concurrent writes, or the cluster is too slow. Retry later.");
 
-    private async ValueTask Enter(ApiCall call, Key key)
-    {
-        if (!await _queue.Enter(key, TimeToWrite(call) - ReserveOf(call)).ConfigureAwait(false)) throw OutOfTime();
-    }
+    private static TimeSpan ReserveOf(ApiCall call) => call.Service.RequestTimeout * WriteReserve;
 
-    private async Task<bool> Write(
-        Key key, Value? value, WriteCondition condition, ReadOnlyMemory<byte> context, TimeSpan timeout)
-    {
-        var request = new ConsistentWriteRequest(key, value, condition, new PutOptions { Timeout = timeout })
-        {
-            Context = context,
-            MayWriteTables = true,
-        };
-        return await node.Execute(request).ConfigureAwait(false) switch
-        {
-            Stored => true,
-            ConditionFailed => false,
-            var failure => throw ApiException.From(failure),
-        };
-    }
+    private static TimeSpan TimeToWait(ApiCall call) => TimeToWrite(call) - ReserveOf(call);
 }

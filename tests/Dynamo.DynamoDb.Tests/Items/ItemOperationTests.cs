@@ -108,7 +108,9 @@ public sealed class ItemOperationTests : ItemTableTest
 
         await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => node.Call(ItemOperations.UpdateItem, IncrementJson)));
 
-        Assert.Equal(12, node.Requests.OfType<ConsistentWriteRequest>().Count());
+        // Two writes that compete expect the same version.
+        var writes = node.Requests.OfType<ConsistentWriteRequest>();
+        Assert.Distinct(writes.Select(static write => Convert.ToHexString(write.Context.Span)));
         Assert.Equal("12", await ReadN("a"));
     }
 

@@ -1,0 +1,123 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>One turn of an item, in which the writes that wait for it are applied by one compare-and-set.</summary>
+/// <remarks>
+/// They take effect in their order, at the instant of that write, or of the read if they change nothing. No result is
+/// reported earlier, not even a failed condition: it may have seen a value that is never stored.
+/// </remarks>
+/// <param name="queue">The queue in which <paramref name="first"/> has the turn.</param>
+/// <param name="first">The first write.</param>
+internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
+{
+    private const int MaxWrites = 32;
+
+    private readonly Key _key = first.Write.Key;
+    private readonly List<PendingWrite> _writes = [first];
+
+    private enum Attempt
+    {
+        /// <summary>Each write has its final result.</summary>
+        Ended,
+
+        /// <summary>Nothing was written, because the item has changed or one of the writes has no time left.</summary>
+        Retry,
+
+        /// <summary>The cluster has rejected the resulting value, which need not be the fault of every write.</summary>
+        Split,
+    }
+
+    /// <summary>Applies the writes, passes the turn on, and reports their results. It throws nothing.</summary>
+    public async Task Run()
+    {
+        if (await Apply(_writes, MaxWrites).ConfigureAwait(false) == Attempt.Split)
+        {
+            foreach (var write in _writes.ToArray())
+            {
+                List<PendingWrite> single = [write];
+                await Apply(single, maxWrites: 1).ConfigureAwait(false);
+                if (single.Count == 0) _writes.Remove(write);
+            }
+        }
+
+        queue.Leave(_key);
+        for (var i = 1; i < _writes.Count; i++) _writes[i].ReportInBackground();
+        if (_writes.Count > 0) _writes[0].Report();
+    }
+
+    private static bool FailIfOutOfTime(PendingWrite write)
+    {
+        if (ItemStore.HasTimeToWrite(write.Call)) return false;
+        write.Fail(ItemStore.OutOfTime());
+        write.ReportInBackground();
+        return true;
+    }
+
+    // Returns the last change, or null if there is nothing to write.
+    private static ItemChange? Evaluate(List<PendingWrite> writes, TableDefinition table, Item? item, bool isBlind)
+    {
+        ItemChange? last = null;
+        foreach (var write in writes)
+        {
+            write.Evaluate(table, item);
+            if (write.Change is not { } change || (!isBlind && change is { Old: null, New: null })) continue;
+            last = change;
+            item = change.New;
+        }
+
+        return last;
+    }
+
+    // Writes that run out of time are reported and removed from the list.
+    private async Task<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
+    {
+        try
+        {
+            while (true)
+            {
+                // A write joins only before the read, which could otherwise be older than the write's call.
+                queue.TakeWrites(_key, writes, maxWrites);
+                writes.RemoveAll(FailIfOutOfTime);
+                var attempt = writes.Count == 0 ? Attempt.Ended : await TryApply(writes).ConfigureAwait(false);
+                if (attempt != Attempt.Retry) return attempt;
+            }
+        }
+#pragma warning disable CA1031 // The exception is thrown in each of the calls.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            foreach (var write in writes) write.Fail(error);
+            return Attempt.Ended;
+        }
+    }
+
+    private async Task<Attempt> TryApply(List<PendingWrite> writes)
+    {
+        var call = writes.MinBy(static write => write.Call.Remaining)!.Call;
+        var isBlind = !writes.Exists(static write => write.NeedsRead);
+        var old = isBlind ? null : await call.Items.Read(_key, call.Remaining).ConfigureAwait(false);
+        var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
+        if (Evaluate(writes, table, old?.Item, isBlind) is not { } change) return Attempt.Ended;
+        if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
+
+        var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
+        var request = new ConsistentWriteRequest(_key, change.Encode(), condition, new() { Timeout = call.Remaining })
+        {
+            Context = old?.Context ?? default,
+            MayWriteTables = true,
+        };
+        switch (await call.Node.Execute(request).ConfigureAwait(false))
+        {
+            case Stored:
+                await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);
+                return Attempt.Ended;
+            case ConditionFailed:
+                return Attempt.Retry;
+            case TooLarge or BadRequest when writes.Count > 1:
+                return Attempt.Split;
+            case var failure:
+                // After an unknown outcome, another evaluation could apply an ADD twice, or fail a condition on the
+                // request's own write.
+                throw ApiException.From(failure);
+        }
+    }
+}
