@@ -74,7 +74,8 @@ internal sealed class EmbeddedNode : IDisposable
             self, founding, "embedded", store, new TelemetryOptions { Log = options.Log, TraceKeys = options.TraceKeys });
         if (store is SqliteEngine { RecoverySummary: { } summary })
             Telemetry.Say(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", self)));
-        Summaries = new SummaryCollector(self, Telemetry.Summarize, (to, message) => network.Send(self, to, message));
+        Telemetry.SendToPeer = (to, message) => network.Send(self, to, message);
+        Summaries = new SummaryCollector(self, Telemetry.Summarize, Telemetry.SendToPeer);
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
         Post(now => _node.Start(now, _effects));
         // Messages queue in the inbox from now on, so nodes that are created together miss no initial messages.
@@ -114,6 +115,8 @@ internal sealed class EmbeddedNode : IDisposable
     public void Deliver(NodeId from, Message message)
     {
         if (message is SummaryGet or SummaryGetReply or EncryptionGet or EncryptionGetReply) Summaries.OnMessage(from, message);
+        else if (message is CatalogInvalidate or CatalogInvalidateReply or ClientsActive)
+            Telemetry.OnMessage(from, message);
         else Post(now => _node.OnMessage(from, message, now, _effects));
     }
 

@@ -50,6 +50,8 @@ public sealed class NodeTelemetry : IDisposable
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
         Tables = new TableDirectory(options.Time);
+        Invalidations = new CatalogInvalidations((to, message) => SendToPeer(to, message));
+        Clients = new ClientActivity(options.Time, (to, message) => SendToPeer(to, message));
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
@@ -86,6 +88,22 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>The cluster's DynamoDB tables.</summary>
     internal TableDirectory Tables { get; }
 
+    /// <inheritdoc cref="CatalogInvalidations"/>
+    internal CatalogInvalidations Invalidations { get; }
+
+    /// <inheritdoc cref="ClientActivity"/>
+    internal ClientActivity Clients { get; }
+
+    /// <summary>The function that sends a message to another node, set by the runtime.</summary>
+    internal Action<NodeId, Message> SendToPeer { get; set; } = static (_, _) => { };
+
+    /// <summary>Handles a message about the DynamoDB tables without blocking, and ignores others.</summary>
+    internal void OnMessage(NodeId from, Message message)
+    {
+        if (message is ClientsActive notice) Clients.OnNotice(notice);
+        else Invalidations.OnMessage(from, message);
+    }
+
     /// <summary>Records an observation in the metrics and traces, and logs it if it concerns an operator.</summary>
     public void Observe(Observation observation)
     {
@@ -103,7 +121,12 @@ public sealed class NodeTelemetry : IDisposable
         }
 
         lock (_lock) _counters.Count(observation);
-        if (observation is Observation.RequestEnded ended) NodeMeter.RecordRequest(this, ended);
+        if (observation is Observation.RequestEnded ended)
+        {
+            NodeMeter.RecordRequest(this, ended);
+            Clients.OnRequestEnded(_view);
+        }
+
         _traces.Observe(observation);
         if (_options.Log is null || !EventWatch.MayLog(observation)) return;
         lock (_eventsLock) _events.On(observation);

@@ -19,8 +19,8 @@ internal sealed class NodeWiring : IMailboxes
         (Options, Store, Clock, Identity, _actors) = (options, store, clock, identity, actors);
         Telemetry = new NodeTelemetry(
             Self, Founding, "akka", store, new TelemetryOptions { Log = log, TraceKeys = options.TraceKeys });
-        Summaries = new SummaryCollector(
-            Self, Telemetry.Summarize, (to, message) => Actors.Peers.Tell(new Effect.Send(to, message)));
+        Telemetry.SendToPeer = (to, message) => Actors.Peers.Tell(new Effect.Send(to, message));
+        Summaries = new SummaryCollector(Self, Telemetry.Summarize, Telemetry.SendToPeer);
         State = new NodeState(new ClusterKeys(Founding, [options.ClusterKey, .. options.OtherClusterKeys]), backup);
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
@@ -59,6 +59,13 @@ internal sealed class NodeWiring : IMailboxes
 
     /// <summary>Admission control for client requests.</summary>
     public RequestLimiter Requests { get; }
+
+    /// <summary>Handles a message for <see cref="MessageRoom.Telemetry"/> without blocking.</summary>
+    public void OnTelemetryMessage(NodeId from, Message message)
+    {
+        Summaries.OnMessage(from, message);
+        Telemetry.OnMessage(from, message);
+    }
 
     /// <summary>The watch service, and the replicas' reports that it has yet to handle.</summary>
     public WatchHost Watches { get; }

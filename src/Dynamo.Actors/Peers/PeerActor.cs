@@ -242,7 +242,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
             if (destination == MessageRoom.Coordinator) (forCoordinator ??= []).Add(message);
             else if (destination is MessageRoom.Gate or MessageRoom.FailureDetector)
                 _gate.OnMessage(peer.Node, message, _wiring.Clock.Now, _gateEffects);
-            else if (destination == MessageRoom.Telemetry) _wiring.Summaries.OnMessage(peer.Node, message);
+            else if (destination == MessageRoom.Telemetry) _wiring.OnTelemetryMessage(peer.Node, message);
             else _wiring.Deliver(peer.Node, message);
         }
 

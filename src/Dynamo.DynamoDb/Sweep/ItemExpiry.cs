@@ -38,7 +38,7 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
 
         // A term drops the fraction of a second, so its second must have ended.
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), now.ToUnixTimeSeconds() - 1);
-        var pace = new SweepPace(time, SweepPace.Prompt);
+        var pace = new SweepPace(store, time, SweepPace.Prompt);
         while (true)
         {
             var page = await Candidates.Find(store.Node, range, PageSize, SweepStore.Timeout).ConfigureAwait(false);
@@ -54,7 +54,8 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
     {
         var key = Candidates.KeyOf(table, candidate);
         if (await store.Read(key).ConfigureAwait(false) is not { } found
-            || IndexTerms.ExpiryOf(ttl, StoredItem.Of(found).Item) != IndexTerms.ExpiryOf(candidate.Term.Span)
+            || store.CorruptItems.Decode(table, new KeyedValue(key, found)) is not { } item
+            || IndexTerms.ExpiryOf(ttl, item) != IndexTerms.ExpiryOf(candidate.Term.Span)
             || !await IsEnabled(table, ttl).ConfigureAwait(false)) return;
         await store.CompareAndSet(key, found.Context, null).ConfigureAwait(false);
     }

@@ -1,13 +1,14 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>Throttles a task of the sweep by pausing after each page, and times its checkpoints.</summary>
+/// <summary>Throttles a task of the sweep while clients are active, and times its checkpoints.</summary>
 /// <remarks>A pause is proportional to the time that the page took, so the sweep slows down under load.</remarks>
+/// <param name="store">The store, which reports whether clients are active.</param>
 /// <param name="time">The clock.</param>
 /// <param name="pauseRatio">The length of a pause, as a multiple of the time that the page took.</param>
-internal sealed class SweepPace(TimeProvider time, int pauseRatio)
+internal sealed class SweepPace(SweepStore store, TimeProvider time, int pauseRatio)
 {
-    /// <summary>The ratio for work that a user is waiting for.</summary>
-    public const int Prompt = 1;
+    /// <summary>The ratio for work that a user is waiting for, which therefore gets 25% of its time.</summary>
+    public const int Prompt = 3;
 
     /// <summary>The ratio for periodic passes, which therefore work for 5% of their time.</summary>
     public const int Routine = 19;
@@ -17,14 +18,27 @@ internal sealed class SweepPace(TimeProvider time, int pauseRatio)
 
     private long _pageStartedAt = time.GetTimestamp(), _checkpointAt = time.GetTimestamp();
 
+    /// <summary>The total time of the pages, without the pauses.</summary>
+    public TimeSpan Worked { get; private set; }
+
     /// <summary>Pauses after a page. Returns whether it is time to store the progress and renew the claim.</summary>
     public async Task<bool> EndPage(CancellationToken cancel)
     {
-        var pause = time.GetElapsedTime(_pageStartedAt) * pauseRatio;
-        await Task.Delay(pause < MaxPause ? pause : MaxPause, time, cancel).ConfigureAwait(false);
-        _pageStartedAt = time.GetTimestamp();
+        await Pause(pauseRatio, cancel).ConfigureAwait(false);
         if (time.GetElapsedTime(_checkpointAt) < CheckpointEvery) return false;
         _checkpointAt = _pageStartedAt;
         return true;
+    }
+
+    /// <summary>Pauses after the last page, at the ratio <see cref="Routine"/>.</summary>
+    public Task EndTask(CancellationToken cancel) => Pause(Routine, cancel);
+
+    private async Task Pause(int ratio, CancellationToken cancel)
+    {
+        var page = time.GetElapsedTime(_pageStartedAt);
+        Worked += page;
+        var pause = store.AreClientsActive ? page * ratio : TimeSpan.Zero;
+        await Task.Delay(pause < MaxPause ? pause : MaxPause, time, cancel).ConfigureAwait(false);
+        _pageStartedAt = time.GetTimestamp();
     }
 }

@@ -10,9 +10,6 @@ internal sealed record SweepState(int LastIndexId, DateTimeOffset DueAt, TimeSpa
     /// <summary>The longest time between passes, which is how often DynamoDB updates its statistics.</summary>
     public static readonly TimeSpan MaxInterval = TimeSpan.FromHours(6);
 
-    /// <summary>The <see cref="LastIndexId"/> of a deleted table whose items have been removed.</summary>
-    public const int Purged = -1;
-
     private const byte Format = 1;
 
     /// <summary>The state of a table before its first pass.</summary>

@@ -11,6 +11,12 @@ internal sealed class SweepStore(INodePort node)
 
     public INodePort Node => node;
 
+    /// <summary>The decoder of items, which by default reports nothing.</summary>
+    public CorruptItems CorruptItems { get; init; } = new(TimeProvider.System, static _ => { });
+
+    /// <summary>Whether clients are using the cluster. A port without telemetry counts as busy.</summary>
+    public bool AreClientsActive => node.Telemetry()?.Clients.IsBusy ?? true;
+
     public static Key StateKey(string tableId) => Key.OfSorted(TableType.Name, Bucket, States, tableId);
 
     public static Key ClaimKey(string task, string tableId) =>
@@ -20,7 +26,7 @@ internal sealed class SweepStore(INodePort node)
     public async Task<Found?> Read(Key key)
     {
         var request = new GetRequest(key, new GetOptions { Timeout = Timeout, IncludeExpiry = true });
-        var outcome = await node.Execute(request).ConfigureAwait(false);
+        var outcome = await Execute(request).ConfigureAwait(false);
         return outcome.IsSuccess ? outcome as Found : throw ApiException.From(outcome);
     }
 
@@ -37,7 +43,7 @@ internal sealed class SweepStore(INodePort node)
             Context = expected,
             MayWriteTables = true,
         };
-        var outcome = await node.Execute(request).ConfigureAwait(false);
+        var outcome = await Execute(request).ConfigureAwait(false);
         return outcome is Stored or ConditionFailed ? outcome as Stored : throw ApiException.From(outcome);
     }
 
@@ -66,7 +72,7 @@ internal sealed class SweepStore(INodePort node)
     {
         var last = new PartitionId(node.Ring.PartitionCount - 1);
         var request = new ScanRequest(bucket, from, last, PageSize) { Timeout = Timeout };
-        var outcome = await node.Execute(request).ConfigureAwait(false);
+        var outcome = await Execute(request).ConfigureAwait(false);
         return outcome as ScanPage ?? throw ApiException.From(outcome);
     }
 
@@ -75,4 +81,10 @@ internal sealed class SweepStore(INodePort node)
         Parallel.ForEachAsync(
             items, new ParallelOptions { MaxDegreeOfParallelism = ParallelWrites, CancellationToken = cancel },
             (item, _) => new ValueTask(change(item)));
+
+    private Task<Outcome> Execute(ClientRequest request)
+    {
+        node.Telemetry()?.Clients.OnSweepRequest();
+        return node.Execute(request);
+    }
 }

@@ -11,7 +11,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class Sweeper
 {
     private static readonly TimeSpan PollEvery = TimeSpan.FromSeconds(5), PollDuringBackfill = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30), MaxRest = PollDuringBackfill;
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1), StopTimeout = TimeSpan.FromSeconds(1);
 
     // A poll reads every table's definition, so with more tables than this, polls become rarer in proportion.
@@ -27,13 +27,14 @@ internal sealed class Sweeper
 
     // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
     private readonly SemaphoreSlim[] _slots = [new(4), new(2), new(2), new(2)];
+    private TimeSpan _nextPurgePoll;
 
     public Sweeper(INodePort node, Catalog catalog, TimeProvider time, Action<string> warn)
     {
         _catalog = catalog;
         _time = time;
         _warn = warn;
-        _store = new SweepStore(node);
+        _store = new SweepStore(node) { CorruptItems = new CorruptItems(time, warn) };
         _startedAt = time.GetTimestamp();
     }
 
@@ -58,9 +59,15 @@ internal sealed class Sweeper
         var poll = new Job("Reading the tables for background work");
         while (await Wait(delay, cancel).ConfigureAwait(false))
         {
+            var startedAt = Uptime;
             delay = PollEvery;
             await Try(poll, async () => delay = await Poll(cancel).WaitAsync(cancel).ConfigureAwait(false), cancel)
                 .ConfigureAwait(false);
+
+            // A client that keeps changing tables would otherwise keep this loop running.
+            var rest = TimeSpan.FromTicks(Math.Min((Uptime - startedAt).Ticks * SweepPace.Routine, MaxRest.Ticks));
+            await Task.Delay(rest, _time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            delay -= rest;
         }
 
         // A task that ends in time releases its claim, so that another node need not wait for it to expire.
@@ -85,23 +92,41 @@ internal sealed class Sweeper
     private async Task<TimeSpan> Poll(CancellationToken cancel)
     {
         var tables = (await _catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting).ToList();
-        var deleted = await _catalog.ListDeleted().ConfigureAwait(false);
-        var ids = tables.Select(static table => table.Id).Concat(deleted.Select(static table => table.Id)).ToHashSet();
-        foreach (var (key, job) in _jobs)
-            if (!ids.Contains(key.TableId) && job.Running.IsCompleted) _jobs.TryRemove(key, out _);
-        if (ids.Count == 0) return PollEvery;
-
-        var states = await _store.ReadStates().ConfigureAwait(false);
-        foreach (var table in tables) StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
-        foreach (var table in deleted)
+        ForgetJobs(tables.Select(static table => table.Id), isPurge: false);
+        if (tables.Count > 0)
         {
-            if (!TablePurge.IsDue(states.GetValueOrDefault(table.Id, SweepState.Initial), _time.GetUtcNow())) continue;
-            var purge = new TablePurge(_store, _catalog, _time);
-            Start(SweepTask.Purge, table.Id, table.Id, _ => purge.Run(table, cancel), cancel);
+            var states = await _store.ReadStates().ConfigureAwait(false);
+            foreach (var table in tables)
+                StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
         }
 
+        if (Uptime >= _nextPurgePoll) await StartPurges(cancel).ConfigureAwait(false);
         var isBackfilling = tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling));
-        return (isBackfilling ? PollDuringBackfill : PollEvery) * Math.Max(1.0, ids.Count / TablesPerPoll);
+        return (isBackfilling ? PollDuringBackfill : PollEvery) * Math.Max(1.0, tables.Count / TablesPerPoll);
+    }
+
+    // A deleted table stays listed for an hour, so the list has its own interval, which delays no other task.
+    private async Task StartPurges(CancellationToken cancel)
+    {
+        var deleted = await _catalog.ListDeleted().ConfigureAwait(false);
+        _nextPurgePoll = Uptime + (PollEvery * (deleted.Count / TablesPerPoll));
+        var due = deleted.Where(table => TablePurge.IsDue(table, _time.GetUtcNow())).ToArray();
+        ForgetJobs(due.Select(static table => table.Id), isPurge: true);
+
+        // In the same order, the nodes would compete for every claim.
+        Random.Shared.Shuffle(due);
+        var purge = new TablePurge(_store, _catalog, _time);
+        foreach (var table in due) Start(SweepTask.Purge, table.Id, table.Id, _ => purge.Run(table, cancel), cancel);
+    }
+
+    private void ForgetJobs(IEnumerable<string> keptIds, bool isPurge)
+    {
+        var kept = keptIds.ToHashSet();
+        foreach (var (key, job) in _jobs)
+        {
+            if ((key.Task == SweepTask.Purge) == isPurge && !kept.Contains(key.TableId) && job.Running.IsCompleted)
+                _jobs.TryRemove(key, out _);
+        }
     }
 
     private void StartTasks(TableDefinition table, SweepState state, CancellationToken cancel)

@@ -29,12 +29,11 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         if (state.Progress is not { } progress || progress.LastIndexId != table.LastIndexId)
         {
             // Until every cache has the definition, nodes can still write items without the new terms.
-            if (isBackfill) await Task.Delay(Catalog.SettleTime, time, cancel).ConfigureAwait(false);
+            if (isBackfill) await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
             progress = new PassProgress(table.LastIndexId, default, new TableStatistics());
         }
 
-        var startedAt = time.GetTimestamp();
-        var pace = new SweepPace(time, isBackfill ? SweepPace.Prompt : SweepPace.Routine);
+        var pace = new SweepPace(store, time, isBackfill ? SweepPace.Prompt : SweepPace.Routine);
         while (await SweepPage(table, progress, cancel).ConfigureAwait(false) is { } next)
         {
             progress = progress with { Next = next };
@@ -52,8 +51,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         }
 
         var isChanged = !progress.Counted.HasSameTotalsAs(state.Statistics);
-        var duration = time.GetElapsedTime(startedAt);
-        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, duration);
+        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, pace.Worked);
         var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, progress.Counted);
         await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
 
@@ -62,18 +60,24 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
     }
 
-    // Passes become rarer while a table does not change, and the interval is at least ten times their duration.
-    private static TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan duration) =>
+    // Passes become rarer while a table does not change, and work for about 0.5% of the time at most.
+    private static TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan worked) =>
         TimeSpan.FromTicks(Math.Clamp(
-            Math.Max(isChanged ? 0 : 4 * previous.Ticks, 10 * duration.Ticks),
+            Math.Max(isChanged ? 0 : 4 * previous.Ticks, 200 * worked.Ticks),
             BusyInterval.Ticks, SweepState.MaxInterval.Ticks));
 
     private async Task<ScanCursor?> SweepPage(TableDefinition table, PassProgress progress, CancellationToken cancel)
     {
         var page = await store.Scan(table.Bucket, progress.Next).ConfigureAwait(false);
-        await SweepStore.ForEach(page.Items, item => Reindexing.Correct(store, table, item), cancel)
-            .ConfigureAwait(false);
-        foreach (var item in page.Items) progress.Counted.Add(table, StoredItem.Of(item.Found).Item);
+        List<KeyedValue> intact = [];
+        foreach (var row in page.Items)
+        {
+            if (store.CorruptItems.Decode(table, row) is not { } item) continue;
+            progress.Counted.Add(table, item);
+            intact.Add(row);
+        }
+
+        await SweepStore.ForEach(intact, row => Reindexing.Correct(store, table, row), cancel).ConfigureAwait(false);
         return page.Next;
     }
 

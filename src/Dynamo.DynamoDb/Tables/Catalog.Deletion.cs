@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 
 // The deletion of a table. Each step is idempotent, and any node can take the next one.
 //
-//   active --DeleteTable--> deleting --caches have expired--> id listed for purging --> definition removed
+//   active --DeleteTable--> deleting --no cache has it--> id listed for purging --> definition removed
 internal sealed partial class Catalog
 {
     // The ids of the tables whose deletion is being completed in the background.
@@ -34,20 +34,17 @@ internal sealed partial class Catalog
         return [.. rows.Select(DeletedTable.Of).Where(table => !defined.Contains(table.Id))];
     }
 
-    /// <summary>Takes a table off the list of deleted ones, once its items have been purged.</summary>
-    public Task ForgetDeleted(string id) => Overwrite(TableType.DeletedKey(id), null);
-
-    // The name stays taken until every cache has expired. Otherwise a node could acknowledge a write to a new table
+    // The name stays taken while a cache has the table. Otherwise a node could acknowledge a write to a new table
     // with this name, and store it in the bucket of the old one.
     private async Task FinishDeletion(TableDefinition table)
     {
-        await Settle().ConfigureAwait(false);
+        await Settle(table.Name).ConfigureAwait(false);
         var key = TableType.CatalogKey(table.Name);
         while (await ReadEntry(table.Name).ConfigureAwait(false) is { Table.IsDeleting: true } entry
             && entry.Table.Id == table.Id)
         {
             // The id is listed first, so that a crash between the two writes cannot leave the items behind.
-            await Overwrite(TableType.DeletedKey(table.Id), DeletedTable.Encode(_clock.GetUtcNow()))
+            await Overwrite(TableType.DeletedKey(table.Id), new DeletedTable(table.Id, _clock.GetUtcNow()).Encode())
                 .ConfigureAwait(false);
             if (await TryWrite(key, entry.Found, null).ConfigureAwait(false)) return;
         }
@@ -94,11 +91,24 @@ internal sealed record DeletedTable(string Id, DateTimeOffset DeletedAt)
     /// <inheritdoc cref="TableDefinition.Bucket"/>
     public string Bucket => TableType.BucketOf(Id);
 
-    public static Value Encode(DateTimeOffset deletedAt) =>
-        new() { Body = Encoding.ASCII.GetBytes($"{deletedAt.ToUnixTimeSeconds()}"), ContentType = "text/plain" };
+    /// <summary>The end of the first purge, or null. It is stored after the time of the deletion and a space.</summary>
+    public DateTimeOffset? PurgedAt { get; init; }
 
-    public static DeletedTable Of(KeyedValue row) => new(
-        Encoding.UTF8.GetString(row.Key.SortKey),
-        DateTimeOffset.FromUnixTimeSeconds(
-            Utf8Parser.TryParse(row.Found.Siblings[0].Value!.Body.Span, out uint seconds, out _) ? seconds : 0));
+    public static DeletedTable Of(KeyedValue row)
+    {
+        var body = row.Found.Siblings[0].Value!.Body.Span;
+        return new DeletedTable(Encoding.UTF8.GetString(row.Key.SortKey), TimeOf(body) ?? DateTimeOffset.UnixEpoch)
+        {
+            PurgedAt = body.IndexOf((byte)' ') is >= 0 and var space ? TimeOf(body[(space + 1)..]) : null,
+        };
+    }
+
+    public Value Encode() => new()
+    {
+        Body = Encoding.ASCII.GetBytes($"{DeletedAt.ToUnixTimeSeconds()} {PurgedAt?.ToUnixTimeSeconds()}".TrimEnd()),
+        ContentType = "text/plain",
+    };
+
+    private static DateTimeOffset? TimeOf(ReadOnlySpan<byte> text) =>
+        Utf8Parser.TryParse(text, out uint seconds, out _) ? DateTimeOffset.FromUnixTimeSeconds(seconds) : null;
 }

@@ -8,12 +8,15 @@ namespace Dynamo.DynamoDb;
 /// Counting from the start of the read is what bounds the staleness, however long the response took. Only definitions
 /// are cached, never their absence, so a new table is usable through every node at once.
 /// </remarks>
-/// <param name="clock">The monotonic clock.</param>
+/// <param name="clock">The clock.</param>
 /// <param name="read">The linearizable read of a definition, which returns null if there is none.</param>
-internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDefinition?>> read)
+/// <param name="stampOf">Returns a number that changes when a table is invalidated; null if none ever is.</param>
+internal sealed class CatalogCache(
+    TimeProvider clock, Func<string, Task<TableDefinition?>> read, Func<string, long>? stampOf = null)
 {
-    // A table in use is read again from this age on, so that its calls never have to wait for the catalog.
-    private static readonly TimeSpan RefreshAge = Catalog.CacheLifetime / 2;
+    // A table in use is read at this interval, even while an earlier read is in flight. Its calls therefore do not wait
+    // for the catalog if two reads in a row fail, or if every read waits half a second for an unresponsive voter.
+    private static readonly TimeSpan RefreshEvery = Catalog.CacheLifetime / 4;
 
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
@@ -23,18 +26,19 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
     /// <summary>Returns a recent definition of a table, or null if it does not exist or is being deleted.</summary>
     public ValueTask<TableDefinition?> Get(string name)
     {
-        var now = clock.GetTimestamp();
-        if (!_entries.TryGetValue(name, out var entry)
-            || clock.GetElapsedTime(entry.ReadAt, now) >= Catalog.CacheLifetime)
+        var now = Now(name);
+        if (!_entries.TryGetValue(name, out var entry) || !IsUsable(entry.ReadAt, now))
             return new(JoinOrReload(name, now));
-        if (clock.GetElapsedTime(entry.ReadAt, now) >= RefreshAge && entry.TryBeginRefresh()) _ = Refresh(name);
+        if (entry.RefreshedAt is var last && IsRefreshDue(last, now)
+            && (!_pending.TryGetValue(name, out var pending) || IsRefreshDue(pending.ReadAt.Timestamp, now))
+            && entry.TryBeginRefresh(last, now.Timestamp)) _ = Refresh(name);
         return new(entry.Table);
     }
 
     /// <summary>Works like <see cref="Get"/>, but always reads the definition.</summary>
     public async Task<TableDefinition?> Reload(string name)
     {
-        var readAt = clock.GetTimestamp();
+        var readAt = Now(name);
         if (await ReadShared(name, readAt).ConfigureAwait(false) is not { IsDeleting: false } table)
         {
             Remove(name);
@@ -42,7 +46,7 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
         }
 
         var entry = new Entry(table, readAt);
-        _entries.AddOrUpdate(name, entry, (_, known) => known.ReadAt > readAt ? known : entry);
+        _entries.AddOrUpdate(name, entry, (_, known) => known.ReadAt.Timestamp > readAt.Timestamp ? known : entry);
         return table;
     }
 
@@ -57,20 +61,30 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
     public void RemoveExpired()
     {
         foreach (var pair in _entries)
-            if (clock.GetElapsedTime(pair.Value.ReadAt) >= Catalog.CacheLifetime) _entries.TryRemove(pair);
+            if (!IsUsable(pair.Value.ReadAt, Now(pair.Key))) _entries.TryRemove(pair);
     }
+
+    private Moment Now(string name) => new(clock.GetTimestamp(), clock.GetUtcNow(), stampOf?.Invoke(name) ?? 0);
+
+    // The monotonic clock stops while the machine is suspended, and the wall clock can be set back, so both count.
+    private bool IsUsable(Moment readAt, Moment now) => readAt.Stamp == now.Stamp
+        && clock.GetElapsedTime(readAt.Timestamp, now.Timestamp) < Catalog.CacheLifetime
+        && now.WallTime - readAt.WallTime < Catalog.CacheLifetime;
+
+    private bool IsRefreshDue(long lastRead, Moment now) =>
+        clock.GetElapsedTime(lastRead, now.Timestamp) >= RefreshEvery;
 
     // Once reads take longer than the refresh allows, a read for each call would overload the catalog's one partition.
     // A recent read in flight is as good as a cached one, so it too cannot show that a table is absent.
-    private async Task<TableDefinition?> JoinOrReload(string name, long now)
+    private async Task<TableDefinition?> JoinOrReload(string name, Moment now)
     {
         if (_pending.TryGetValue(name, out var pending) && !pending.Response.IsCompleted
-            && clock.GetElapsedTime(pending.ReadAt, now) < Catalog.CacheLifetime
+            && IsUsable(pending.ReadAt, now)
             && await pending.Response.ConfigureAwait(false) is { IsDeleting: false } table) return table;
         return await Reload(name).ConfigureAwait(false);
     }
 
-    private async Task<TableDefinition?> ReadShared(string name, long readAt)
+    private async Task<TableDefinition?> ReadShared(string name, Moment readAt)
     {
         var pending = new PendingRead(read(name), readAt);
         _pending[name] = pending;
@@ -92,20 +106,25 @@ internal sealed class CatalogCache(TimeProvider clock, Func<string, Task<TableDe
         }
         catch (ApiException)
         {
-            // The entry expires, and the next call then reports the failure of its own read.
+            // If the entry expires, the next call reports the failure of its own read.
         }
     }
 
-    private sealed record PendingRead(Task<TableDefinition?> Response, long ReadAt);
+    private readonly record struct Moment(long Timestamp, DateTimeOffset WallTime, long Stamp);
 
-    private sealed class Entry(TableDefinition table, long readAt)
+    private sealed record PendingRead(Task<TableDefinition?> Response, Moment ReadAt);
+
+    private sealed class Entry(TableDefinition table, Moment readAt)
     {
-        private int _isRefreshing;
+        private long _refreshedAt = readAt.Timestamp;
 
         public TableDefinition Table => table;
 
-        public long ReadAt => readAt;
+        public Moment ReadAt { get; } = readAt;
 
-        public bool TryBeginRefresh() => Interlocked.Exchange(ref _isRefreshing, 1) == 0;
+        public long RefreshedAt => Volatile.Read(ref _refreshedAt);
+
+        public bool TryBeginRefresh(long last, long now) =>
+            Interlocked.CompareExchange(ref _refreshedAt, now, last) == last;
     }
 }

@@ -12,6 +12,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     private readonly SweptNode.SkippingClock _time = new();
     private readonly SweepStore _store, _intercepted;
+    private readonly List<string> _warnings = [];
     private readonly Catalog _catalog;
     private Func<ClientRequest, Task<Outcome?>> _before = static _ => Task.FromResult<Outcome?>(null);
     private TableDefinition _table = new(TestCluster.NewTableName(), $"{Guid.NewGuid():N}", new("pk", AttributeType.S), null);
@@ -19,7 +20,10 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     public SweepTests(SweptNode node)
     {
         _store = new SweepStore(node.Port);
-        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)));
+        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)))
+        {
+            CorruptItems = new CorruptItems(_time, _warnings.Add),
+        };
         _catalog = new Catalog(node.Port, _time);
     }
 
@@ -130,6 +134,26 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Equal(300, statistics.Of(_table.Indexes[0]).ItemCount);
     }
 
+    [Theory]
+    [InlineData(new byte[] { 99, 0 })]
+    [InlineData(new byte[] { 1, 0, 200, 200, 200 })]
+    public async Task A_corrupt_item_stops_neither_a_backfill_nor_expiry(byte[] payload)
+    {
+        await EnableTimeToLive();
+        await Write("corrupt", IndexedValue.Create(IndexTerms.Of(_table, ItemOf("corrupt", Now - 90)), payload));
+        await Task.WhenAll(Put("a", "red"), Put("expired", Now - 60));
+        var index = await AddIndex();
+
+        await Pass();
+        await Expire();
+
+        Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+        Assert.Equal(["a"], await Indexed(index));
+        Assert.Null(await _store.Read(KeyOf("expired")));
+        Assert.NotNull(await _store.Read(KeyOf("corrupt")));
+        Assert.StartsWith("The item corrupt", Assert.Single(_warnings));
+    }
+
     [Fact]
     public async Task A_pass_waits_for_the_claim_of_another_node_to_expire()
     {
@@ -196,6 +220,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     public async Task A_deleted_table_is_purged_twice_and_then_forgotten()
     {
         await Put("a", "red");
+        await Pass();
         var deleted = await Delete();
         await Purge(deleted);
         Assert.Empty(await AllKeys());
@@ -205,7 +230,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         await Purge(deleted);
 
         Assert.Empty(await AllKeys());
-        Assert.DoesNotContain(deleted, await _catalog.ListDeleted());
+        Assert.DoesNotContain(await _catalog.ListDeleted(), table => table.Id == deleted.Id);
         Assert.Null(await _store.Read(SweepStore.StateKey(_table.Id)));
     }
 

@@ -109,10 +109,58 @@ public sealed class CatalogCacheTests
         Assert.Same(First, await afterCreation);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_definition_that_was_read_before_a_suspend_is_not_used_after_it(bool isReadInFlight)
+    {
+        var clock = new SuspendedClock();
+        var early = new TaskCompletionSource<TableDefinition?>();
+        var reads = new Queue<Task<TableDefinition?>>([early.Task, Task.FromResult<TableDefinition?>(null)]);
+        var cache = new CatalogCache(clock, _ => reads.Dequeue());
+        if (!isReadInFlight) early.SetResult(First);
+        var before = cache.Get("orders");
+
+        clock.WallTime += TimeSpan.FromMinutes(1);
+        var after = cache.Get("orders");
+        early.TrySetResult(First);
+
+        Assert.Same(First, await before);
+        Assert.Null(await after);
+    }
+
+    [Fact]
+    public async Task A_refresh_that_waits_for_a_frozen_node_delays_no_call()
+    {
+        var reads = 0;
+        var frozen = new TaskCompletionSource<TableDefinition?>();
+        var cache = new CatalogCache(_time, _ => ++reads == 2 ? frozen.Task : Task.FromResult<TableDefinition?>(First));
+
+        for (var call = 0; call < 200; call++)
+        {
+            var get = cache.Get("orders");
+            Assert.True(get.IsCompleted, $"Call {call} waits.");
+            Assert.Same(First, await get);
+            _time.Advance(Catalog.CacheLifetime / 100);
+        }
+
+        Assert.InRange(reads, 3, 8);
+    }
+
     private ValueTask<TableDefinition?> GetWhileStored(TableDefinition? stored)
     {
         var get = _cache.Get("orders");
         _reads[^1].TrySetResult(stored);
         return get;
+    }
+
+    // The monotonic counter of a suspended machine stands still.
+    private sealed class SuspendedClock : TimeProvider
+    {
+        public DateTimeOffset WallTime { get; set; } = DateTimeOffset.UnixEpoch;
+
+        public override long GetTimestamp() => 0;
+
+        public override DateTimeOffset GetUtcNow() => WallTime;
     }
 }

@@ -60,9 +60,9 @@ public sealed class TableLifecycleTests : SharedClusterTest
     {
         var name = await Cluster.CreateTable();
         var id = (await Db.DescribeTableAsync(name)).Table.TableId;
-        var port = Cluster.Embedded.Nodes[1].Port;
+        var port = SweptNode.Intercept(Cluster.Embedded.Nodes[1].Port, static _ => Task.FromResult<Core.Outcome?>(null));
 
-        // This catalog's clock never advances, so it gets no further than the first step.
+        // This port cannot invalidate caches and the clock never advances, so only the first step is taken.
         var stopped = new Catalog(port, new FakeTimeProvider());
         _ = stopped.Delete(name);
         await Eventually("the deletion has begun", async () => await stopped.Read(name) is not { IsDeleting: false });

@@ -1,0 +1,45 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Lets the sweep skip and report the items that cannot be decoded. It is thread-safe.</summary>
+/// <param name="time">The clock.</param>
+/// <param name="warn">Logs a warning.</param>
+internal sealed class CorruptItems(TimeProvider time, Action<string> warn)
+{
+    private static readonly TimeSpan WarnEvery = TimeSpan.FromMinutes(10);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, long> _warnedAt = new(StringComparer.Ordinal);
+
+    /// <summary>Returns an item if it is intact, and otherwise null.</summary>
+    public Item? Decode(TableDefinition table, KeyedValue row)
+    {
+        try
+        {
+            // Attributes are decoded on demand, so only their use shows damage.
+            var item = StoredItem.Of(row.Found).Item;
+            _ = item.Size;
+            _ = IndexTerms.Of(table, item);
+            return item;
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            if (ShouldWarn(table))
+            {
+                warn($"The item {row.Key.NameText} of the table {table.Name} cannot be decoded, so it is not indexed, "
+                    + $"counted or expired. Replace it with PutItem, or remove it with DeleteItem. {error.Message}");
+            }
+
+            return null;
+        }
+    }
+
+    private bool ShouldWarn(TableDefinition table)
+    {
+        lock (_lock)
+        {
+            if (_warnedAt.TryGetValue(table.Id, out var last) && time.GetElapsedTime(last) < WarnEvery) return false;
+            _warnedAt[table.Id] = time.GetTimestamp();
+            return true;
+        }
+    }
+}

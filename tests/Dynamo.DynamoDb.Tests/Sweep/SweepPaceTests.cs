@@ -1,0 +1,47 @@
+using Dynamo.Core;
+using Dynamo.Telemetry;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>The sweep yields to clients, and runs at full speed without them.</summary>
+public sealed class SweepPaceTests
+{
+    private readonly FakeTimeProvider _time = new();
+
+    [Fact]
+    public async Task The_sweep_pauses_for_the_clients_of_another_node_but_not_for_its_own_requests()
+    {
+        await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
+        var key = TableType.CatalogKey(await cluster.CreateTable());
+        var store = new SweepStore(cluster.Embedded.Nodes[0].Port);
+
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => store.Read(key)));
+        Assert.False(Pauses(store));
+
+        await Eventually("the sweep pauses", async () =>
+        {
+            var get = new GetRequest(key, GetOptions.None);
+            await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => cluster.Embedded.Nodes[1].Port.Execute(get)));
+            return Pauses(store);
+        });
+    }
+
+    [Fact]
+    public void A_notice_of_active_clients_expires()
+    {
+        var activity = new ClientActivity(_time, static (_, _) => { });
+        activity.OnNotice(new ClientsActive(Seconds: 3));
+        Assert.True(activity.IsBusy);
+
+        _time.Advance(TimeSpan.FromSeconds(3));
+        Assert.False(activity.IsBusy);
+    }
+
+    private bool Pauses(SweepStore store)
+    {
+        var pace = new SweepPace(store, _time, SweepPace.Prompt);
+        _time.Advance(TimeSpan.FromMilliseconds(100));
+        return !pace.EndPage(default).IsCompleted;
+    }
+}
