@@ -29,6 +29,9 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
 
     public override int Bytes { get; } = (int)Math.Min(request.Bytes, int.MaxValue);
 
+    /// <inheritdoc cref="TransactionBudget.WeightOf"/>
+    public int Weight { get; } = TransactionBudget.WeightOf(request);
+
     public override bool IsReadOnly => false;
 
     private string Type => TypedBucket.TypeOf(request.Actions[0].Key.Bucket);
