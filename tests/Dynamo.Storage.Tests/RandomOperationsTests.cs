@@ -273,7 +273,7 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             Assert.True(listed.SequenceEqual(engine.ScanKeys(partition, bucket, after, limit)), $"{where}: keys");
             if (after is not null)
             {
-                var all = engine.ScanAll(partition, after, limit)
+                var all = engine.ScanAll(partition, after, limit, valueBytes: 1000)
                     .Select(x => (x.Key, x.Stored ?? engine.Read(partition, x.Key).Stored!));
                 Assert.True(scan.SequenceEqual(all), $"{where}: all rows");
 

@@ -19,6 +19,7 @@ public sealed class Coordinator : INodeMachine
     private readonly PriorityQueue<RequestId, Instant> _deadlines = new();
     private readonly Dictionary<Key, InFlightRecovery> _recoveries = [];
     private readonly RecentForwards _forwards = new();
+    private readonly TransactionBudget _transactions = new();
     private readonly IncrementTickets _tickets;
     private ContextCodec _localCodec;
     private ContextCodec? _remoteCodec;
@@ -271,6 +272,7 @@ public sealed class Coordinator : INodeMachine
         request.HasResponded = true;
         if (request.IsOpen) Open--;
         if (request is InFlightCommit { IsOpen: true }) effects.Observe(new Observation.TransactionsOpen(--_openCommits));
+        if (request is InFlightCommit { IsOpen: true } commit) _transactions.Remove(commit.Weight);
         request.IsOpen = false;
         var replyTo = request.Origin.ReplyTo;
         if (replyTo.IsOwnClient)
@@ -333,7 +335,8 @@ public sealed class Coordinator : INodeMachine
             return;
         }
 
-        if (!isPreAdmitted && !IsAdmitted(requested, origin.ReplyTo))
+        var weight = (request as InFlightCommit)?.Weight ?? 0;
+        if (!(isPreAdmitted || IsAdmitted(requested, origin.ReplyTo)) || !_transactions.Admits(weight, Admission.Limit))
         {
             request.IsShed = true;
             effects.Observe(new Observation.Shed(origin.ReplyTo.IsOwnClient ? ShedPlace.Door : ShedPlace.Forwarded));
@@ -342,6 +345,7 @@ public sealed class Coordinator : INodeMachine
         }
 
         _inFlight.Add(origin.Id, request);
+        _transactions.Add(weight);
         if (request.IsOpen = requested is not ListRequest) Open++;
         if (request is InFlightCommit) effects.Observe(new Observation.TransactionsOpen(++_openCommits));
         request.SetDeadline(now, remaining);

@@ -107,6 +107,11 @@ internal static class MessageTable
         EncryptionGet => new(Tag.EncryptionGet, EncryptionGet.Level, To.Telemetry),
         EncryptionGetReply => new(Tag.EncryptionGetReply, EncryptionGet.Level, To.Telemetry),
 
+        // The DynamoDB API.
+        CatalogInvalidate => new(Tag.CatalogInvalidate, CatalogInvalidate.Level, To.Telemetry),
+        CatalogInvalidateReply => new(Tag.CatalogInvalidateReply, CatalogInvalidate.Level, To.Telemetry),
+        ClientsActive => new(Tag.ClientsActive, CatalogInvalidate.Level, To.Telemetry),
+
         // Tombstone reaping.
         ReapAsk { Stage: ReapStage.Idle } => new(Tag.ReapAsk, 0, To.Coordinator, CrossesLinks),
         ReapAsk { Stage: ReapStage.IdleSync } => new(Tag.ReapAsk, 0, To.Sync, CrossesLinks),

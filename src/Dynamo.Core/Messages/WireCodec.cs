@@ -125,6 +125,16 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 to.Text(m.KeyId);
                 break;
+            case CatalogInvalidate m:
+                Id(to, m.Id);
+                to.Text(m.Table);
+                break;
+            case CatalogInvalidateReply m:
+                Id(to, m.Id);
+                break;
+            case ClientsActive m:
+                to.Byte(m.Seconds);
+                break;
             case SummaryGet m:
                 Id(to, m.Id);
                 break;
@@ -292,6 +302,10 @@ public static partial class WireCodec
             MessageTag.PropertySyncReply => new PropertySyncReply(Id(ref from), Properties(ref from)),
             MessageTag.DurabilityQuery => new DurabilityQuery(Id(ref from)),
             MessageTag.DurabilityReply => new DurabilityReply(Id(ref from), from.Text(MaxReasonBytes)),
+            MessageTag.CatalogInvalidate =>
+                new CatalogInvalidate(Id(ref from), from.Text(CatalogInvalidate.MaxTableBytes)),
+            MessageTag.CatalogInvalidateReply => new CatalogInvalidateReply(Id(ref from)),
+            MessageTag.ClientsActive => new ClientsActive(from.Byte()),
             MessageTag.EncryptionGet => new EncryptionGet(Id(ref from)),
             MessageTag.EncryptionGetReply => new EncryptionGetReply(Id(ref from), from.Text(EncryptionGetReply.MaxKeyIdBytes)),
             MessageTag.SummaryGet => new SummaryGet(Id(ref from)),

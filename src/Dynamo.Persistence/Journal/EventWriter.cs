@@ -5,7 +5,7 @@ namespace Dynamo.Persistence;
 internal sealed class EventWriter(ItemStore items, EventReader reader)
 {
     // Each write stores the whole tail again, while each chunk costs one more write and one more row to recover.
-    // With small events, this size keeps heads and chunks within the 4 KiB that the nodes' redo log takes.
+    // With small events, this size keeps heads and chunks within 4 KiB, so the nodes' redo log takes them.
     private const int ChunkBytes = 2_560;
 
     // A write waits for the flush of a tail of this size instead of storing it again.

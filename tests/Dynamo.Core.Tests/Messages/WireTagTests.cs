@@ -51,6 +51,7 @@ public class WireTagTests
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 RemoteStatusGet=52 RemoteStatusReply=53 LinkKeys=54 ForwardMerge=55"
+            + " CatalogInvalidate=80 CatalogInvalidateReply=81 ClientsActive=82"
             + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
             + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
