@@ -18,7 +18,8 @@ internal sealed class CopyCommand
         runs meanwhile may be copied in part.
 
         Progress is recorded in a checkpoint (notes) file, ./dynamo-copy.notes by default. Keep it until the last run.
-        Copying a backup into the cluster it was taken from restores keys that were deleted since.
+        Copying a backup into the cluster it was taken from, or one that was rebuilt with the same configuration,
+        restores keys that were deleted since. In another cluster, such keys are reported, and restored with --undelete.
 
         For a DynamoDB endpoint, the credentials come only from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
         AWS_SESSION_TOKEN.
@@ -99,6 +100,9 @@ internal sealed class CopyCommand
     private readonly Option<bool> _allowStale =
         Flag("--allow-stale", "Read stale backups where there are no current ones. Deleted keys may return.");
 
+    private readonly Option<bool> _undelete =
+        Flag("--undelete", "From backups, copy keys again that were deleted in the target after an earlier run.");
+
     private readonly Option<FileInfo?> _keyFile =
         EncryptionCommands.KeyFileOption("The key file with which to read encrypted backups and encrypt the checkpoint.");
 
@@ -115,7 +119,7 @@ internal sealed class CopyCommand
         var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
-            _keyFile, _tables, _region,
+            _keyFile, _tables, _region, _undelete,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -165,6 +169,7 @@ internal sealed class CopyCommand
         using var source = await sources.Open(from, cancel);
         if (source is RiakSource) Reject(parse, "does not apply to Riak", _tables);
         else Reject(parse, "applies only to Riak", _sourceId);
+        if (source is not BackupSource) Reject(parse, "applies only to backups", _undelete);
         using var target = await OpenTarget(parse, cancel);
         var options = selection with { IsOwnBackup = IsOwnBackup(source, target.Reader) };
         report.Print($"From {source.Name} to {target.Reader.Name}.");
@@ -178,16 +183,20 @@ internal sealed class CopyCommand
         if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
         await Copy(parse, options, report, async (notes, path) =>
         {
-            await new CheckpointValidator(notes, path, source, target, report)
-                .Validate(parse.GetValue(_sourceId), options.Deletes, cancel);
-            await new CopyRun(source, target, notes, options, report).Run(cancel);
+            var validator = new CheckpointValidator(notes, path, source, target, report);
+            await validator.Validate(parse.GetValue(_sourceId), options.Deletes, cancel);
+            var missing = source is not BackupSource || options.IsOwnBackup ? MissingKeys.Unchecked
+                : parse.GetValue(_undelete) || (validator.IsRebuild && !options.Deletes) ? MissingKeys.Restored
+                : MissingKeys.Reported;
+            if (missing == MissingKeys.Restored) report.Print("Keys that were deleted in the target are restored.");
+            await new CopyRun(source, target, notes, options with { MissingKeys = missing }, report).Run(cancel);
         });
     }
 
     private async Task FromDynamoDb(
         ParseResult parse, DynamoDbEndpoint endpoint, CopyOptions options, CopyReport report, CancellationToken cancel)
     {
-        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId);
+        Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _undelete);
         using var source = new DynamoDbSource(
             endpoint, endpoint.CreateClient(_sourceAccess.Read(parse), _session.Terminal), Retry);
         using var target = await OpenTarget(parse, cancel);

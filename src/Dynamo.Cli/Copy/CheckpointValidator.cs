@@ -13,11 +13,15 @@ internal sealed class CheckpointValidator(
     CopyNotes checkpoint, string path, ICopySource source, CopyTarget target, CopyReport report)
 {
     private const string Pair = "copy", SourceMembers = "source members", TargetStores = "target stores";
-    private const string SourceTime = "source time";
+    private const string SourceTime = "source time", SourceMoved = "source moved";
     private const int PageKeys = 256;
 
     // Allows for skew between the local clock and the clocks that date backups.
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
+
+    /// <summary>Whether the target has the source's configuration, and all runs have copied the same state.</summary>
+    /// <remarks>Runs from successive states are a migration instead, in which the target's deletes must stay.</remarks>
+    public bool IsRebuild => source.Id == target.Reader.Id && checkpoint.GetSetting(SourceMoved) is null;
 
     /// <summary>Validates the checkpoint, repairs it if the target was rebuilt, and records both sides.</summary>
     /// <param name="sourceId">The name that the operator has given a Riak source; null for none.</param>
@@ -95,6 +99,7 @@ internal sealed class CheckpointValidator(
         }
 
         if (!isRebuilt) Record(SourceMembers, stores.Known);
+        if (time > copied && copied != default) checkpoint.Keep(SourceMoved, "true");
         if (time > copied) checkpoint.Keep(SourceTime, time.Ticks.ToString(CultureInfo.InvariantCulture));
     }
 

@@ -23,8 +23,12 @@ internal sealed class ConsistentKeyCopier(
     public async Task<KeyOutcome[]> Copy(CopyBucket bucket, List<Key> keys, bool isListed, CancellationToken cancel)
     {
         var notes = checkpoint.Find(keys);
-        var inSource = await source.ReadWithRetries(
-            [.. keys.Zip(notes, static (key, note) => new ReadRequest(key, note.Tag, Record.Empty))], (ulong)run, cancel);
+        List<Key> recorded = [.. keys.Where((_, i) => notes[i].Tag.Length > 0)];
+        var missing = options.MissingKeys == MissingKeys.Unchecked ? [] : await FindMissing(recorded, cancel);
+        var restores = options.MissingKeys == MissingKeys.Restored;
+        var requests = keys.Zip(notes, (key, note) =>
+            restores && missing.Contains(key) ? ReadRequest.Of(key) : new ReadRequest(key, note.Tag, Record.Empty));
+        var inSource = await source.ReadWithRetries([.. requests], (ulong)run, cancel);
         var isLastWriteWins = inSource.Any(static read => read.Record.Siblings.Length > 1)
             && CopiedProperties.IsLastWriteWins(await source.Properties(bucket.Type, bucket.Name, cancel));
         var outcomes = new KeyOutcome[keys.Count];
@@ -36,6 +40,7 @@ internal sealed class ConsistentKeyCopier(
             {
                 _ when read.IsError => Failed(read.Error),
                 ReadStatus.Missing when isListed => Failed(KeyCopier.ListedButMissing),
+                ReadStatus.Unchanged when missing.Contains(key) => Failed(KeyCopier.DeletedInTarget),
                 ReadStatus.Unchanged => (KeyResult.Unchanged, null),
                 ReadStatus.Found => await Write(key, read, copied, isLastWriteWins, token),
                 _ => options.Deletes && !copied.IsEmpty ? await Delete(key, copied, token) : (KeyResult.Vanished, null),
@@ -44,6 +49,14 @@ internal sealed class ConsistentKeyCopier(
         });
         checkpoint.MarkSeen(run, keys.Where((_, i) => outcomes[i].Result != KeyResult.Vanished));
         return outcomes;
+    }
+
+    private async Task<HashSet<Key>> FindMissing(List<Key> keys, CancellationToken cancel)
+    {
+        var responses = await target.Reader.ReadWithRetries(keys.ConvertAll(ReadRequest.Of), 0, cancel);
+        if (Array.Find(responses, static response => response.IsError) is { } failed)
+            throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {failed.Error}");
+        return [.. keys.Where((_, i) => responses[i].Status != ReadStatus.Found)];
     }
 
     private async Task<(KeyResult, string?)> Write(

@@ -31,8 +31,24 @@ internal sealed record CopyOptions
     /// <summary>Whether the source is a backup of the target, so that deletes are undone.</summary>
     public bool IsOwnBackup { get; init; }
 
+    /// <summary>The treatment of keys that an earlier run has copied and the target no longer has.</summary>
+    public MissingKeys MissingKeys { get; init; }
+
     /// <summary>The maximum number of keys written, or verified, per second; null for no limit.</summary>
     public int? Rate { get; init; }
+}
+
+/// <summary>The treatment of keys that the checkpoint records as copied, and that the target no longer has.</summary>
+internal enum MissingKeys
+{
+    /// <summary>The checkpoint is trusted, so a run reads only what has changed in the source.</summary>
+    Unchecked,
+
+    /// <summary>Each is an error.</summary>
+    Reported,
+
+    /// <summary>They are copied again.</summary>
+    Restored,
 }
 
 /// <summary>Spaces out batches so that their average rate stays below a limit. Thread-safe.</summary>

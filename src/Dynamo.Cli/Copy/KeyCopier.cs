@@ -28,6 +28,9 @@ internal sealed class KeyCopier(
     /// <summary>The error for a key that the source lists and cannot find.</summary>
     public const string ListedButMissing = "Riak lists it, but no replica returns it. Repair or delete it in Riak.";
 
+    /// <summary>The error for a key of a backup that an earlier run has copied, and that the target lacks.</summary>
+    public const string DeletedInTarget = "It was deleted in the target, and stays deleted. --undelete restores it.";
+
     private const long MaxRequestBytes = 4 << 20;
 
     private readonly KeyRateLimit _rate = new(options.Rate);
@@ -84,6 +87,7 @@ internal sealed class KeyCopier(
         if (!target.IsConsistent(bucket.Type))
         {
             await CopyByMerging(items, isListed, cancel);
+            if (options.MissingKeys != MissingKeys.Unchecked) await CheckSkipped(items, cancel);
             return;
         }
 
@@ -115,6 +119,38 @@ internal sealed class KeyCopier(
         foreach (var request in SplitBySize(changes)) await Merge(request, cancel);
     }
 
+    // The checkpoint shows that a key has reached the target, but not that it is still there.
+    private async Task CheckSkipped(List<Item> items, CancellationToken cancel)
+    {
+        var skipped = items.FindAll(static item => item.Result is KeyResult.Unchanged or KeyResult.Hidden);
+        await ReadTarget(skipped, static _ => "", cancel);
+
+        // The source is read last, so that a value that has just expired is absent on both sides.
+        var requests = skipped.ConvertAll(static item => ReadRequest.Of(item.Key));
+        foreach (var (item, response) in skipped.Zip(await source.ReadWithRetries(requests, (ulong)run, cancel)))
+        {
+            item.Source = response;
+            var isVisible = item.Target.Status == ReadStatus.Found;
+            if (item.Target.IsError) item.Fail($"It cannot be read in the target: {item.Target.Error}");
+            else if (response.Status != ReadStatus.Found) continue;
+            else if (options.MissingKeys == MissingKeys.Restored) PlanUndelete(item);
+            else if (!isVisible) (item.Result, item.Error) = (KeyResult.Hidden, DeletedInTarget);
+        }
+
+        var changes = skipped.FindAll(static item => item is { IsUndelete: true, Change.IsEmpty: false });
+        await _rate.Wait(changes.Count, cancel);
+        foreach (var request in SplitBySize(changes)) await Merge(request, cancel);
+    }
+
+    private void PlanUndelete(Item item)
+    {
+        item.IsUndelete = true;
+        item.Result = KeyResult.Unchanged;
+        item.Error = null;
+        item.Change = new Undelete((ulong)run, CopyClock.Now)
+            .Change(item.Source.Record, item.Target.Record, item.Target.Status == ReadStatus.Found);
+    }
+
     private void Plan(Item item, bool isListed)
     {
         if (item.Source.IsError) item.Fail(item.Source.Error);
@@ -131,7 +167,7 @@ internal sealed class KeyCopier(
         item.Result = KeyResult.Unchanged;
         if (options.IsOwnBackup)
         {
-            item.Change = new Undelete((ulong)run, CopyClock.Now).Change(found, inTarget, isVisible);
+            PlanUndelete(item);
             return;
         }
 
@@ -206,7 +242,12 @@ internal sealed class KeyCopier(
     private void Checkpoint(IEnumerable<Item> items, Func<Item, (string Tag, Record Versions)> state)
     {
         if (options.IsOwnBackup) return;
-        checkpoint.Keep(run, from item in items let note = state(item) select (item.Key, note.Tag, note.Versions));
+        checkpoint.Keep(
+            run,
+            from item in items
+            where !item.IsUndelete
+            let note = state(item)
+            select (item.Key, note.Tag, note.Versions));
     }
 
     private static IEnumerable<List<Item>> SplitBySize(List<Item> items)
@@ -243,6 +284,9 @@ internal sealed class KeyCopier(
 
         /// <summary>The record to merge; empty for none.</summary>
         public Record Change { get; set; } = Record.Empty;
+
+        /// <summary>Whether the change restores deleted values, which leaves the checkpoint as it is.</summary>
+        public bool IsUndelete { get; set; }
 
         public ReadResponse Source { get; set; } = ReadResponse.Absent;
 

@@ -25,13 +25,13 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
     /// <summary>Returns a version to send to <see cref="CopyTarget.Replace"/>; a tombstone for null.</summary>
     public static Sibling Sibling(Value? value) => new(ConsistentRow.DotOf(1), 1, value);
 
-    /// <summary>Writes the items that have changed since they were copied, and reads them back.</summary>
+    /// <summary>Writes the items that have changed in the source or are missing, and reads them back.</summary>
     public async Task Copy(IReadOnlyList<Item> items, CancellationToken cancel)
     {
         List<Key> keys = [.. items.Select(item => TableItems.KeyOf(table, item))];
         var changed = items.Zip(keys, run.Checkpoint.Find(keys))
             .Select(static entry => new Entry(entry.Second, entry.First, entry.Third.Tag))
-            .Where(static entry => entry.Copied != entry.Digest).ToList();
+            .Where(entry => entry.Copied != entry.Digest || MustBeInTarget(entry.Item!)).ToList();
         run.Checkpoint.MarkSeen(pass, keys);
         tally.Count(KeyResult.Unchanged, items.Count - changed.Count);
 
@@ -78,10 +78,16 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
         else entry.Result = KeyResult.Superseded;
     }
 
+    private bool MustBeInTarget(Item item) =>
+        run.Options.MissingKeys != MissingKeys.Unchecked && !TableVerifier.IsExpired(table, item);
+
     private void Plan(Entry entry)
     {
         if (entry.Target.IsError) entry.Fail($"It cannot be read in the target: {entry.Target.Error}");
         else if (entry.TargetDigest == entry.Digest) entry.Result = KeyResult.Unchanged;
+        else if (entry.Copied == entry.Digest && entry.TargetDigest is not null) entry.Result = KeyResult.Superseded;
+        else if (entry.Copied == entry.Digest && run.Options.MissingKeys == MissingKeys.Reported)
+            entry.Fail(KeyCopier.DeletedInTarget);
         else if (entry.TargetDigest is null || entry.IsTargetCopied) return;
         else if (run.Options.IsOwnBackup) entry.Result = KeyResult.Superseded;
         else entry.Fail(Conflict);

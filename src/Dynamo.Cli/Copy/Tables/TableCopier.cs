@@ -49,7 +49,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");
 
         // The last run must see every item, so it does not continue a scan that began while writes were allowed.
-        if (pass is not null && pass.Deletes == run.Options.Deletes)
+        // Neither does a run that looks for missing items.
+        if (pass is not null && pass.Deletes == run.Options.Deletes && run.Options.MissingKeys == MissingKeys.Unchecked)
             run.Report.Print(
                 $"{TableSelection.Subject(table.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
         else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0);

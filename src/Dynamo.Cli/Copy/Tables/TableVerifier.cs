@@ -83,7 +83,8 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
     }
 
     // TTL ignores a time that is more than five years old.
-    private static bool IsExpired(TableDefinition table, Item item) =>
+    /// <summary>Returns whether an item's TTL has passed, so that its table may have deleted it.</summary>
+    public static bool IsExpired(TableDefinition table, Item item) =>
         table.TimeToLive is { } ttl && IndexTerms.ExpiryOf(ttl, item) is { } expiry
         && expiry <= DateTimeOffset.UtcNow.ToUnixTimeSeconds()
         && expiry >= DateTimeOffset.UtcNow.AddYears(-5).ToUnixTimeSeconds();
