@@ -15,7 +15,7 @@ namespace Dynamo.Embedded;
 /// <param name="startJoiningNode">Starts a joining node. Returns an error message, or null on success.</param>
 internal sealed class EmbeddedNodePort(
     NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode)
-    : IInternalNodePort
+    : IInternalNodePort, IBackupPort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -143,7 +143,8 @@ internal sealed class EmbeddedNodePort(
         if (_node is not { View: { } view } node) return Down().Reason;
         var mark = await node.Ask((_, now) => BackupMark.Of(view, founding, now)).ConfigureAwait(false);
         await BackupJob.Flush(node.Store).ConfigureAwait(false);
-        return node.Backups.Begin(folder, bytesPerSecond ?? BackupJob.StandardRate, mark);
+        var rate = bytesPerSecond ?? BackupJob.StandardRate;
+        return node.Backups.Start(folder, rate, mark, () => BackgroundShare)?.Message ?? "";
     }
 
     public async Task<(IStoreImage? Image, string Refusal)> OpenImage()
@@ -153,6 +154,23 @@ internal sealed class EmbeddedNodePort(
         await BackupJob.Flush(node.Store).ConfigureAwait(false);
         return (node.Backups.OpenImage(mark, out var error), error);
     }
+
+    public double BackgroundShare => _node?.BackgroundShare ?? 1;
+
+    public bool SupportsSnapshots => _node?.Backups.Snapshots is not null;
+
+    public async Task OpenSnapshot(string id)
+    {
+        if (_node is not { View: { } view } node) return;
+        var mark = await node.Ask((_, now) => BackupMark.Of(view, founding, now)).ConfigureAwait(false);
+        await BackupJob.Flush(node.Store).ConfigureAwait(false);
+        node.Backups.Snapshots?.Open(id, mark);
+    }
+
+    public ISnapshotImage? FindSnapshot(string id) => _node?.Backups.Snapshots?.Find(id);
+
+    public async Task<bool> ChangeHold(Func<ConsensusHold, Instant, bool> change) =>
+        await RunIfUp<object>((node, now, e) => node.ChangeHold(change, now, e)).ConfigureAwait(false) is true;
 
     public bool IsRefilling => _node is { } node && NodeData.IsRefilling(node.View, node.Store);
 

@@ -113,7 +113,9 @@ public sealed class BackupSafetyTests : IDisposable
             Run(cluster), ToolRun.Of("backup", "node2", "--to", single, "--url", cluster["node1"].Url));
         Assert.All(runs, static run => Assert.Equal(1, run.ExitCode));
         Assert.All(runs, static run => Assert.Contains("node2 is still refilling", run.Error));
-        Assert.Equal(good, Contents(Path.Combine(Backups, "node2")));
+        var skipped = Contents(Path.Combine(Backups, "node2"));
+        Assert.Empty(good.Except(skipped));
+        Assert.StartsWith("newer-backups ", Assert.Single(skipped.Except(good)));
 
         var forced = (await BackUp(cluster, "--force"))[1];
         Assert.Equal(good, Contents((string)forced["previous_kept_in"]!));

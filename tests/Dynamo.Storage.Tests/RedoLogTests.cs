@@ -286,7 +286,9 @@ public sealed class RedoLogTests : IDisposable
     }
 
     private static void CopyDatabase(TempFolder folder, string target) =>
-        DatabaseCopy.Run(folder.Database, target, null, long.MaxValue, static (_, _) => { }, CancellationToken.None);
+        DatabaseCopy.Run(
+            folder.Database, target, null, new BackupThrottle(long.MaxValue, static () => 1),
+            static (_, _) => { }, CancellationToken.None);
 
     private static void CorruptLog(TempFolder folder, ReadOnlySpan<byte> text)
     {

@@ -80,6 +80,57 @@ public class StoreImageTests : IDisposable
         Assert.Equal(3, Check());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_image_for_a_snapshot_ends_at_its_last_extension(bool isCheckpointed)
+    {
+        using var mayCheckpoint = new ManualResetEventSlim();
+        using var engine = SqliteEngine.Open(
+            _data.Options with { BeforeCheckpoint = _ => mayCheckpoint.Wait(WaitTimeout) });
+        using var images = new SnapshotImages(_data.Path, "akka", Timeout.InfiniteTimeSpan);
+        var written = 0;
+        Write(engine, ref written);
+        if (isCheckpointed)
+        {
+            // Flushes the redo log, so that the next image starts on a log that the next write restarts.
+            Read(static () => { });
+            using var other = new Connection(_data.Database, _data.Options, readOnly: false);
+            Assert.Equal(0, other.Number("PRAGMA wal_checkpoint(FULL)"));
+        }
+
+        images.Open("id", Mark);
+        mayCheckpoint.Set();
+        var image = images.Find("id")!;
+        for (var i = 0; i < 3; i++)
+        {
+            Write(engine, ref written);
+            image.Extend();
+        }
+
+        Write(engine, ref written);
+        using var reader = image.OpenReader();
+        Assert.Throws<StoreFailedException>(image.Extend);
+        Save(reader, () => Write(engine, ref written));
+        Assert.Equal(4, Check());
+    }
+
+    [Fact]
+    public void An_abandoned_image_is_closed_and_the_redo_log_resumes()
+    {
+        using var engine = SqliteEngine.Open(_data.Options);
+        using var images = new SnapshotImages(_data.Path, "akka", TimeSpan.FromMilliseconds(1));
+        using var database = new Connection(_data.Database, _data.Options, readOnly: true);
+
+        images.Open("id", Mark);
+
+        BlockUntil(() =>
+        {
+            engine.Store(Put(KeyOf(1), Stored(1, "v")));
+            return Schema.HasRedoLog(database.Number("PRAGMA user_version")) && images.Find("id") is null;
+        });
+    }
+
     // Each transaction writes two distant rows, so an inconsistent copy has only one of them. A third row fills the
     // log.
     private static void Write(SqliteEngine engine, ref int written)
@@ -98,8 +149,14 @@ public class StoreImageTests : IDisposable
 
     private bool Read(Action afterTheFirstChunk)
     {
-        foreach (var file in Directory.GetFiles(_copy.Path)) File.Delete(file);
         using var image = new StoreImage(_data.Database, Mark, "akka", _data.Options.DataKey);
+        Save(image, afterTheFirstChunk);
+        return image.HasLog;
+    }
+
+    private void Save(IStoreImage image, Action afterTheFirstChunk)
+    {
+        foreach (var file in Directory.GetFiles(_copy.Path)) File.Delete(file);
         _copy.Options.DataKey?.Wrapped.Write(EncryptedFiles.In(_copy.Path).Path);
         using var store = File.Create(_copy.Database);
         for (var at = 0L; at < image.Bytes; at += Chunk)
@@ -107,8 +164,6 @@ public class StoreImageTests : IDisposable
             store.Write(image.Read(at, (int)Math.Min(Chunk, image.Bytes - at)).Span);
             if (at == 0) afterTheFirstChunk();
         }
-
-        return image.HasLog;
     }
 
     // Returns the last write that all rows reflect. Some rows may also reflect the next one.

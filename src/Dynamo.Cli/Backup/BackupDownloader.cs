@@ -29,11 +29,13 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
     /// <summary>Downloads and stages the backup, resuming an interrupted download.</summary>
     /// <param name="node">A client for the node, whose identity has been verified.</param>
     /// <param name="name">The node's name.</param>
+    /// <param name="snapshot">The id of the snapshot whose image the node has open; null for a new image.</param>
     /// <param name="progress">Receives the completed and total numbers of bytes.</param>
     /// <param name="cancel">Cancels the download.</param>
     /// <exception cref="CommandFailure">The node does not respond, or cannot be backed up.</exception>
     /// <exception cref="IOException">The directory cannot be written.</exception>
-    public async Task<StagedBackup> Run(NodeClient node, string name, Action<long, long> progress, CancellationToken cancel)
+    public async Task<StagedBackup> Run(
+        NodeClient node, string name, string? snapshot, Action<long, long> progress, CancellationToken cancel)
     {
         if (!IsDirectoryName(name))
             throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
@@ -42,15 +44,18 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
                 throw new CommandFailure(ExitCode.Failure, "The node runs an older release that cannot send backups over HTTP. "
                     + $"Upgrade it, or write the backup on its host: 'dynamo backup {name} --to DIRECTORY'.");
         var sent = 0L;
-        return await Retry.Try(token => Attempt(node, new NodeId(name), bytes => sent += bytes, () => sent, progress, token), cancel);
+        return await Retry.Try(
+            token => Attempt(node, new(name), snapshot, bytes => sent += bytes, () => sent, progress, token), cancel);
     }
 
     private async Task<StagedBackup> Attempt(
-        NodeClient node, NodeId name, Action<long> onReceived, Func<long> sent, Action<long, long> progress, CancellationToken cancel)
+        NodeClient node, NodeId name, string? snapshot, Action<long> onReceived, Func<long> sent,
+        Action<long, long> progress, CancellationToken cancel)
     {
         using var backup = OnDisk(() => new StagedNodeBackup(folder, name));
         var chunk = ImageWireFormat.ChunkSizeFor(backup.Bytes);
         var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
+        if (snapshot is not null) path += $"&snapshot={snapshot}";
         using var response = await node.Open(path, ImageWireFormat.ContentType, OnDisk(() => ChunkHashes(backup, chunk)), cancel);
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -123,7 +128,8 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
         {
             return work();
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or StorageOpenException
+            or SqliteFailure)
         {
             throw new CommandFailure(ExitCode.Failure, fault.Message);
         }
@@ -150,9 +156,10 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
 /// <param name="Refilling">Whether the node was still refilling.</param>
 /// <param name="PreviousKeptIn">Where the previous backup was moved to; null if it was overwritten or absent.</param>
 /// <param name="EncryptionKeyId">The id of the key that the backup needs; null if it is not encrypted.</param>
+/// <param name="Snapshot">The id of the snapshot that the backup is part of, or null.</param>
 internal sealed record NodeBackupResult(
     string Node, long Bytes, long BytesSent, long Records, DateTime TakenAt, string? StoreId, bool Refilling,
-    string? PreviousKeptIn, string? EncryptionKeyId);
+    string? PreviousKeptIn, string? EncryptionKeyId, string? Snapshot);
 
 /// <summary>The <c>cluster.json</c> file of a backup directory, which identifies the cluster.</summary>
 /// <param name="Name">The cluster's name.</param>

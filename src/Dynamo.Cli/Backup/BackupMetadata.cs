@@ -41,6 +41,36 @@ internal static class BackupMetadata
         return ConsistentType.Overlay(PropertyTable.Of(entries), consistent);
     }
 
+    /// <summary>Returns a node's state in every group of the types that it knew; null where it has none.</summary>
+    public static Dictionary<GroupId, BackedUpVoter?> GroupsOf(ReaderPool backup, string node) => backup.Read(store =>
+        RingVersionOf(store) is not { } version ? [] : (
+            from type in version.ConsistentTypes.Keys
+            from partition in Enumerable.Range(0, version.Ring.PartitionCount)
+            select new GroupId(type, new PartitionId(partition)))
+            .ToDictionary(static id => id, id => VoterOf(store, node, id)));
+
+    /// <summary>Returns a node's state in a group, or null if it has none that is intact.</summary>
+    public static BackedUpVoter? VoterOf(ReaderConnection store, string node, GroupId group)
+    {
+        if (IntactCell(store, ConsistentType.GroupCell(group.Type, group.Partition)) is not { } cell
+            || GroupState.Decode(cell.Span) is not { } state) return null;
+        var id = new WireReader(IntactCell(store, VoterIdentity.MetadataName).GetValueOrDefault().Span).Fixed64();
+        return new BackedUpVoter(new Voter(new NodeId(node), id), state);
+    }
+
+    // A voter whose entry is corrupt counts as missing, instead of making its whole backup unusable.
+    private static ReadOnlyMemory<byte>? IntactCell(ReaderConnection store, string name)
+    {
+        try
+        {
+            return store.Cell(name);
+        }
+        catch (SqliteFailure fault) when (fault.IsCorruption)
+        {
+            return null;
+        }
+    }
+
     private static List<ReadOnlyMemory<byte>> PropertyCellsOf(ReaderConnection store) =>
     [
         .. Enumerable.Range(0, PropertyParts.Count).Select(static part => $"{Gossip.PropertiesCell}/{part}")

@@ -11,6 +11,7 @@ namespace Dynamo.Cli.Backup;
 /// <c>dynamo-backup.kept/TIME</c>. Nothing in the directory changes until one member has shown the store id that is
 /// recorded for it, because a wiped cluster has the same name and id as the one that was backed up. The ids are taken
 /// from the downloaded databases, so the check also covers nodes of earlier versions and a wipe during the run.
+/// A snapshot is likewise kept if the new backups are not one.
 /// </remarks>
 internal sealed class BackupRotation
 {
@@ -19,6 +20,7 @@ internal sealed class BackupRotation
     private readonly BackupClusterFile _before, _after;
     private readonly Dictionary<string, string> _recordedIds = [];
     private readonly List<StagedBackup> _staged = [];
+    private readonly List<string> _committed = [];
     private readonly bool _force;
     private bool _isSameCluster, _hasWrittenMembers;
     private string? _kept;
@@ -46,24 +48,24 @@ internal sealed class BackupRotation
         if (_isSameCluster) WriteMembers();
     }
 
-    /// <summary>Adds a downloaded backup, and returns those that were committed as a result.</summary>
-    /// <exception cref="CommandFailure">The node is refilling, and the run is not forced.</exception>
-    public IReadOnlyList<NodeBackupResult> Add(StagedBackup staged)
+    /// <summary>Adds downloaded backups, and returns those that were committed as a result.</summary>
+    public IReadOnlyList<NodeBackupResult> Add(IReadOnlyList<StagedBackup> backups)
     {
-        var manifest = staged.Manifest;
-        if (manifest.Refilling && !_force)
-        {
-            staged.Files.Discard();
-            throw new CommandFailure(ExitCode.Failure, Dynamo.Http.RefillGuard.Message(staged.Node));
-        }
-
-        _isSameCluster |= manifest.StoreId is { } id && id == _recordedIds.GetValueOrDefault(staged.Node);
-        _staged.Add(staged);
-        if (!_isSameCluster && !_force) return [];
+        _isSameCluster |= backups.Any(staged =>
+            staged.Manifest.StoreId is { } id && id == _recordedIds.GetValueOrDefault(staged.Node));
+        _staged.AddRange(backups);
+        if (_staged.Count == 0 || (!_isSameCluster && !_force)) return [];
+        if (_committed.Count == 0 && _staged[0].Manifest.Snapshot is null) KeepSnapshot();
         WriteMembers();
-        var committed = _staged.ConvertAll(Commit);
+        var results = _staged.ConvertAll(KeepPreviousIfNeeded);
+        _committed.AddRange(_staged.Select(static staged => staged.Node));
+
+        // Before the commit, so that the older backups are marked even if the run is interrupted.
+        foreach (var node in _recordedIds.Keys.Intersect(_after.Members).Except(_committed))
+            BackupSet.MarkOlderThan(Path.Combine(_folder, node), _committed);
+        StagedNodeBackup.Commit(_staged.ConvertAll(static staged => staged.Files));
         _staged.Clear();
-        return committed;
+        return results;
     }
 
     /// <summary>Ends the run.</summary>
@@ -88,22 +90,45 @@ internal sealed class BackupRotation
         previous is { StoreId: not null } && previous.StoreId == next.StoreId
         && previous.RestoredAt == next.RestoredAt && (previous.Refilling || !next.Refilling);
 
-    private NodeBackupResult Commit(StagedBackup staged)
+    // The backups that this run does not replace now are copied, so that both directories are complete.
+    private void KeepSnapshot()
     {
-        var (manifest, previous) = (staged.Manifest, Path.Combine(_folder, staged.Node));
-        var keeps = Directory.Exists(previous) && !Supersedes(manifest, BackupManifest.TryRead(previous));
-        var keptIn = keeps ? Keep(staged.Node) : null;
-        staged.Files.Commit();
-        return new NodeBackupResult(
-            staged.Node, manifest.Files.Sum(static file => file.Bytes), staged.BytesSent, manifest.Records,
-            manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn, manifest.EncryptionKeyId);
+        var manifests = BackupSet.In(_folder);
+        if (BackupSet.SnapshotOf(manifests) is null) return;
+        _kept ??= CreateKeptDirectory();
+        var isReplaced = manifests.ToLookup(manifest => _staged.Exists(staged => staged.Node == manifest.Node));
+        foreach (var manifest in isReplaced[false])
+        {
+            var copy = PrivateFiles.CreateDirectory(Path.Combine(_kept, manifest.Node));
+            RestoredFolder.CopyFiles(manifest, Path.Combine(_folder, manifest.Node), copy);
+            manifest.Save(copy);
+        }
+
+        foreach (var manifest in isReplaced[true]) Keep(manifest.Node);
+        DiskSync.Directory(_kept);
     }
 
-    private string Keep(string node)
+    private NodeBackupResult KeepPreviousIfNeeded(StagedBackup staged)
     {
-        var target = Path.Combine(_kept ??= CreateKeptDirectory(), node);
-        Directory.Move(Path.Combine(_folder, node), target);
-        return target;
+        var (manifest, previous) = (staged.Manifest, Path.Combine(_folder, staged.Node));
+        if (Directory.Exists(previous) && !Supersedes(manifest, BackupManifest.TryRead(previous))) Keep(staged.Node);
+        var keptIn = _kept is not null && Path.Combine(_kept, staged.Node) is var kept && Path.Exists(kept)
+            ? kept
+            : null;
+        return new NodeBackupResult(
+            staged.Node, manifest.Files.Sum(static file => file.Bytes), staged.BytesSent, manifest.Records,
+            manifest.TakenAt, manifest.StoreId, manifest.Refilling, keptIn, manifest.EncryptionKeyId,
+            manifest.Snapshot?.Id);
+    }
+
+    private void Keep(string node)
+    {
+        var (backup, target) = (Path.Combine(_folder, node), Path.Combine(_kept ??= CreateKeptDirectory(), node));
+        if (Directory.Exists(target)) Directory.Delete(backup, recursive: true);
+        else Directory.Move(backup, target);
+
+        // The backups that are newer do not move with it.
+        BackupSet.Unmark(target);
     }
 
     // It has the layout of a backup directory, so restore and copy can read it.
@@ -130,4 +155,13 @@ internal sealed class BackupRotation
 /// <param name="Files">The staged files.</param>
 /// <param name="Manifest">The manifest.</param>
 /// <param name="BytesSent">The number of bytes that were transferred.</param>
-internal sealed record StagedBackup(string Node, StagedNodeBackup Files, BackupManifest Manifest, long BytesSent);
+internal sealed record StagedBackup(string Node, StagedNodeBackup Files, BackupManifest Manifest, long BytesSent)
+{
+    /// <summary>Records in the manifest that the backup is part of a snapshot.</summary>
+    public StagedBackup AddTo(BackupSnapshot snapshot)
+    {
+        var manifest = Manifest with { Snapshot = snapshot };
+        manifest.Save(Files.Folder);
+        return this with { Manifest = manifest };
+    }
+}

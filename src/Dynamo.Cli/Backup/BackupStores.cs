@@ -19,6 +19,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     private readonly List<ReaderPool> _stores;
     private readonly List<NodeId> _hintOwners;
+    private readonly ConcurrentDictionary<GroupId, BackedUpVoter?[]> _voters = [];
     private readonly int _partitionCount;
     private readonly bool _allowStale;
 
@@ -29,6 +30,7 @@ internal sealed class BackupStores : INodeStore, IDisposable
         List<ReaderPool> stores, List<BackupManifest> manifests, IEnumerable<string> members, bool allowStale)
     {
         (_stores, Manifests, _allowStale) = (stores, manifests, allowStale);
+        Snapshot = BackupSet.SnapshotOf(manifests);
         _hintOwners = [.. Each(OwnersOf).SelectMany(static owners => owners).Distinct().Order()];
         Partitions = [.. Each(static store => store.Partitions()).SelectMany(static all => all).Distinct().Order()];
         Properties = BackupMetadata.PropertiesOf(stores);
@@ -42,6 +44,9 @@ internal sealed class BackupStores : INodeStore, IDisposable
 
     /// <summary>The manifest of each backup.</summary>
     public IReadOnlyList<BackupManifest> Manifests { get; }
+
+    /// <summary>The snapshot from which consistent keys are read; null if the backups include none.</summary>
+    public BackupSnapshot? Snapshot { get; }
 
     /// <summary>The store id and refill state of each backup.</summary>
     public IReadOnlyList<StoreInfo> Infos { get; }
@@ -107,17 +112,40 @@ internal sealed class BackupStores : INodeStore, IDisposable
     }
 
     /// <summary>Returns, for each partition, the states that the backups have in a consistent type's group.</summary>
-    public IEnumerable<IReadOnlyList<BackedUpVoter>> GroupsOf(string type)
+    public IEnumerable<IReadOnlyList<BackedUpVoter>> GroupsOf(string type) => Enumerable.Range(0, _partitionCount)
+        .Select(partition => VotersOf(new GroupId(type, new PartitionId(partition))).OfType<BackedUpVoter>().ToList());
+
+    /// <summary>Returns whether the rows of a consistent key may be restored.</summary>
+    public RowVerdict JudgeConsistent(PartitionId partition, Key key)
     {
-        var ids = Each(static store => new WireReader(store.Cell(VoterIdentity.MetadataName).GetValueOrDefault().Span).Fixed64());
-        return Enumerable.Range(0, _partitionCount).Select(IReadOnlyList<BackedUpVoter> (partition) =>
-        [
-            .. from backup in Each(store => store.Cell(ConsistentType.GroupCell(type, new PartitionId(partition)))).Index()
-               let state = backup.Item is { } cell ? GroupState.Decode(cell.Span) : null
-               where state is not null
-               select new BackedUpVoter(new Voter(new NodeId(Manifests[backup.Index].Node), ids[backup.Index]), state),
-        ]);
+        var chosen = Choose(partition, key, out var mayBeDeleted, out var isCorrupt);
+        if (chosen.IsEmpty) return isCorrupt ? RowVerdict.Valid : RowVerdict.Outdated;
+        var isVisible = !chosen.Siblings[0].IsHidden(Copy.CopyClock.Now) && !SortedBucket.IsReserved(key.Bucket);
+        return mayBeDeleted && isVisible ? RowVerdict.MayBeDeleted : RowVerdict.Valid;
     }
+
+    /// <summary>Returns whether a backup's row of an ordinary bucket may be restored.</summary>
+    /// <remarks>In a stale partition, only a row that adds no version to those of the other backups is valid.</remarks>
+    public RowVerdict JudgeOrdinary(int backup, PartitionId partition, Key row)
+    {
+        if (Coverage.IsUsed(backup, partition, NValOf(row.Bucket))) return RowVerdict.Valid;
+        var current = Used(partition, row.Bucket).Select(RecordIn).ToList();
+        return RecordIn(_stores[backup]).Siblings.All(own => current.Exists(other => other.Clock.Covers(own.Dot)))
+            ? RowVerdict.Valid
+            : RowVerdict.Outdated;
+
+        Record RecordIn(ReaderPool pool) => pool.Read(store =>
+            store.Record(partition, row, longerThan: null, longest: 0, out _)).Stored?.Record ?? Record.Empty;
+    }
+
+    /// <summary>Returns the changes that remove a backup's hints for the partitions in which it is stale.</summary>
+    public IEnumerable<StoreChange> StaleHints(int backup) =>
+        from owner in _hintOwners
+        from removal in _stores[backup].Read(store => store.Hints(owner, null)
+            .Select(hint => new StoreChange.RemoveHint(owner, hint.Key, hint.Item.Stamp)).ToList())
+        let key = removal.Key
+        where !Coverage.IsUsed(backup, PartitionId.Of(key.Position, _partitionCount), NValOf(key.Bucket))
+        select removal;
 
     /// <summary>Returns the keys that the backups hold as hints; a key may occur several times.</summary>
     public IEnumerable<Key> HintedKeys() =>
@@ -186,22 +214,34 @@ internal sealed class BackupStores : INodeStore, IDisposable
     private IEnumerable<ReaderPool> Used(PartitionId partition, string bucket) =>
         _stores.Where((_, backup) => IsConsistent(bucket) || Coverage.IsUsed(backup, partition, NValOf(bucket)));
 
-    private Record FindConsistent(PartitionId partition, Key key, out string? error)
+    private BackedUpVoter?[] VotersOf(GroupId group) => _voters.GetOrAdd(group, id =>
+        [.. _stores.Select((pool, i) => pool.Read(store => BackupMetadata.VoterOf(store, Manifests[i].Node, id)))]);
+
+    private Record Choose(PartitionId partition, Key key, out bool mayBeDeleted, out bool isCorrupt)
     {
-        var groupCell = ConsistentType.GroupCell(TypedBucket.TypeOf(key.Bucket), partition);
         var votes = new List<BackedUpVote>();
-        foreach (var (backup, manifest) in _stores.Zip(Manifests))
+        isCorrupt = false;
+        foreach (var (i, voter) in VotersOf(new GroupId(TypedBucket.TypeOf(key.Bucket), partition)).Index())
         {
-            var read = backup.Read(store => store.Record(partition, key, longerThan: null, longest: 0, out _));
-            if (read.Status == StoreReadStatus.Corrupt) continue;
-            var group = backup.Read(store => store.Cell(groupCell)) is { } cell ? GroupState.Decode(cell.Span) : null;
-            votes.Add(new BackedUpVote(TimeOf(manifest), group, ConsistentRow.Of(read.Stored)));
+            if (Snapshot is not null && !(Snapshot.Includes(Manifests[i]) && voter is { HasCurrentRows: true }))
+                continue;
+            var read = _stores[i].Read(store => store.Record(partition, key, longerThan: null, longest: 0, out _));
+
+            // No backup of a snapshot is older than another, whatever the nodes' clocks showed.
+            var takenAt = Snapshot is null ? TimeOf(Manifests[i]) : default;
+            if (read.Status == StoreReadStatus.Corrupt) isCorrupt = true;
+            else votes.Add(new BackedUpVote(takenAt, voter?.State, ConsistentRow.Of(read.Stored)));
         }
 
-        var chosen = ConsistentBackups.Choose(votes, out var mayBeDeleted);
+        return ConsistentBackups.Choose(votes, out mayBeDeleted);
+    }
+
+    private Record FindConsistent(PartitionId partition, Key key, out string? error)
+    {
+        var chosen = Choose(partition, key, out var mayBeDeleted, out var isCorrupt);
         string? decisionError = null;
         var found = BackedUpIntents.Resolve(key, chosen, recordKey => Find(recordKey, out decisionError));
-        error = found.IsEmpty && (votes.Count < _stores.Count || _misplaced.ContainsKey(key)) ? Corrupt
+        error = found.IsEmpty && (isCorrupt || _misplaced.ContainsKey(key)) ? Corrupt
             : mayBeDeleted && !_allowStale && !found.Siblings[0].IsTombstone ? MayBeDeleted
             : decisionError == Corrupt ? Undecided
             : null;

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -14,12 +14,16 @@ internal static class BackupCommand
     private const string Details = """
         Backups are taken while the nodes serve requests. Take them regularly, and after each membership change.
 
-        With --all, the nodes are backed up one at a time to a directory on this host. Later runs transfer only what has
+        With --all, the nodes are backed up to a directory on this host. Later runs transfer only what has
         changed, and a node's previous backup stays in place until the new one is complete. If it is the backup of a
         different store, for example of a disk that was replaced, it is moved to dynamo-backup.kept instead of deleted.
 
+        The backups of --all are a snapshot of all consistent keys and tables, so transactions are restored whole. The
+        nodes pause these keys for about one round trip. If the backups are not a snapshot, the command reports why,
+        and moves the last snapshot to dynamo-backup.kept.
+
         With a node name, the node writes its backup to an empty or missing directory on its own host. The backup is
-        complete when manifest.json exists.
+        complete when manifest.json exists. It is not part of a snapshot.
 
         Without --force, the command does not back up a node that is still refilling, and with --all it changes nothing
         if no member still has the store id of its previous backup, because the cluster may have lost its data.
@@ -31,9 +35,11 @@ internal static class BackupCommand
 
         Exit codes:
           0  the backup is complete
-          1  the backup failed, was refused, or may lack keys of a consistent type
+          1  the backup or its snapshot failed, or it was refused, or may lack keys of a consistent type
           3  a node did not respond; its previous backup is unchanged
         """;
+
+    private const int DefaultMaxPauseMs = 1600;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
@@ -49,8 +55,14 @@ internal static class BackupCommand
         };
         var rate = new Option<int?>("--rate")
         {
-            Description = "Limit each node's read rate, in MiB per second. The default is 64.",
+            Description = "Limit each node's read rate, in MiB per second. The default is 64; a busy node uses less.",
             HelpName = "MIB",
+        };
+        var maxPause = new Option<int?>("--max-pause")
+        {
+            Description = "With --all, the longest pause of consistent keys for a snapshot, in milliseconds. "
+                + $"The default is {DefaultMaxPauseMs}.",
+            HelpName = "MS",
         };
         var force = new Option<bool>("--force")
         {
@@ -58,21 +70,26 @@ internal static class BackupCommand
         };
         var keyFile = EncryptionCommands.KeyFileOption(
             "With --all, the key file with which the backups of encrypted nodes are checked.");
-        var command = new DocumentedCommand("backup", Summary, Details) { name, all, to, rate, force, keyFile };
+        var command = new DocumentedCommand("backup", Summary, Details)
+        {
+            name, all, to, rate, maxPause, force, keyFile,
+        };
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
             if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
+            if (result.GetValue(maxPause) is { } ms && (ms < 1 || ms > ConsensusHold.MaxLimit.TotalMilliseconds))
+                result.AddError($"--max-pause must be 1 to {ConsensusHold.MaxLimit.TotalMilliseconds} milliseconds.");
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             if (parse.GetValue(all))
             {
-                var folder = Path.GetFullPath(Files.Trim(parse.GetValue(to)!));
-                return await BackUpAll(
-                    session, parse, node, cluster, folder, parse.GetValue(rate), parse.GetValue(force),
-                    parse.KeyFile(keyFile), cancel);
+                var options = new ClusterBackupOptions(
+                    Path.GetFullPath(Files.Trim(parse.GetValue(to)!)), (long?)parse.GetValue(rate) << 20,
+                    parse.GetValue(maxPause) ?? DefaultMaxPauseMs, parse.GetValue(force), parse.KeyFile(keyFile));
+                return await BackUpAll(session, parse, node, cluster, options, cancel);
             }
 
             var wanted = parse.GetValue(name)!;
@@ -96,47 +113,18 @@ internal static class BackupCommand
         return command;
     }
 
-    // One node at a time, so that the backup never loads every disk at once.
     private static async Task<int> BackUpAll(
-        Session session, ParseResult parse, NodeClient node, ClusterResponse cluster, string folder, int? rate,
-        bool force, string? keyFile, CancellationToken cancel)
+        Session session, ParseResult parse, NodeClient node, ClusterResponse cluster, ClusterBackupOptions options,
+        CancellationToken cancel)
     {
-        var rotation = BackupDownloader.OnDisk(() => new BackupRotation(folder, cluster, force));
+        var terminal = session.Terminal;
+        var rotation = BackupDownloader.OnDisk(() => new BackupRotation(options.Folder, cluster, options.Force));
         var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
-        var downloader = new BackupDownloader(folder, (long?)rate << 20, force, keyFile);
-        var (terminal, code) = (session.Terminal, ExitCode.Success);
-        foreach (var member in cluster.Members)
-        {
-            try
-            {
-                // An akka-persistence node exports its store before it responds, so the image request gets a long timeout.
-                // The first request keeps the default timeout, so that an unresponsive node is detected quickly.
-                (await members.Connect(member.Name, member.Url, null, cancel)).Client.Dispose();
-                using var client = (await members.Connect(member.Name, member.Url, TimeSpan.FromMinutes(15), cancel)).Client;
-                var staged = terminal.IsInteractive && !session.WantsJson(parse)
-                    ? await terminal.Pretty.Progress().StartAsync(bars => Show(bars.AddTask(Markup.Escape(member.Name))))
-                    : await downloader.Run(client, member.Name, static (_, _) => { }, cancel);
-                foreach (var completed in BackupDownloader.OnDisk(() => rotation.Add(staged)))
-                {
-                    if (session.WantsJson(parse)) terminal.Json(completed);
-                    else Print(terminal.Text, completed);
-                    if (keyFile is not null && completed.EncryptionKeyId is null)
-                        terminal.Error.WriteLine($"{completed.Node} does not encrypt its store, so its backup is not encrypted.");
-                }
-
-                Task<StagedBackup> Show(ProgressTask bar) => downloader.Run(
-                    client, member.Name, (done, all) => (bar.MaxValue, bar.Value) = (Math.Max(1, all), done), cancel);
-            }
-            catch (CommandFailure failure)
-            {
-                terminal.Error.WriteLine($"{member.Name}: {failure.Message}");
-                code = Math.Max(code, failure.ExitCode);
-            }
-        }
-
+        var code = await new ClusterBackup(terminal, session.WantsJson(parse), rotation, options)
+            .Run(members, cluster.Members, cancel);
         var isComplete = await CheckGroups(new SafetyClient(node, session.Access(parse)), terminal.Error, cancel);
         BackupDownloader.OnDisk(rotation.Finish);
-        return isComplete || force ? code : Math.Max(code, ExitCode.Failure);
+        return isComplete || options.Force ? code : Math.Max(code, ExitCode.Failure);
     }
 
     // The survivor of a lost majority is not refilling, but it may have missed writes that only the others held.
@@ -154,17 +142,6 @@ internal static class BackupCommand
             return false;
         }
     }
-
-    private static void Print(TextWriter text, NodeBackupResult completed)
-    {
-        text.WriteLine(
-            $"{completed.Node}: {completed.Records} records, {Size(completed.Bytes)}, {Size(completed.BytesSent)} transferred.");
-        if (completed.EncryptionKeyId is { } keyId) text.WriteLine($"  The backup is encrypted with key {keyId}.");
-        if (completed.Refilling) text.WriteLine("  The node was still refilling, so this backup may lack data.");
-        if (completed.PreviousKeptIn is { } kept) text.WriteLine($"  The previous backup was kept as {kept}.");
-    }
-
-    private static string Size(long bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / 1048576.0:0.0} MiB");
 
     private static async Task<JsonNode> Follow(NodeClient client, JsonNode response, ProgressTask? bar, CancellationToken cancel)
     {

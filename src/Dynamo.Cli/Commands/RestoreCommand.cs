@@ -22,8 +22,9 @@ internal static class RestoreCommand
         after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
         should be refilled from that one, so restoring it requires --force.
 
-        Backups are not a snapshot across keys. After --whole-cluster or accept-loss, a transaction that ran while the
-        backups were being taken, or later, may be kept in part.
+        With --whole-cluster, the command reports whether the backups are a snapshot, which has only whole transactions.
+        Keep the backups of all nodes in one directory: an older one, such as that of a node that was down, is compared
+        with the newer ones beside it, and keys that were deleted in between are left out.
 
         Examples:
           dynamo restore --from /var/backups/shop/node1 --data /var/lib/dynamo
@@ -31,7 +32,7 @@ internal static class RestoreCommand
 
         Exit codes:
           0  the directory is ready; start the node
-          1  the backup is damaged, data would be lost, or the directory is not empty or belongs to another node
+          1  the backup is damaged or stale, data would be lost, or the directory is not empty or is another node's
         """;
 
     public static Command Create(Session session)
@@ -43,24 +44,36 @@ internal static class RestoreCommand
         {
             Description = "Restore even if data would be left out, or the whole cluster was linked to another one.",
         };
+        var allowStale = new Option<bool>("--allow-stale")
+        {
+            Description = "Restore an older backup even if keys that were deleted before the newer ones may return.",
+        };
         var keyFile = EncryptionCommands.KeyFileOption(
             "The key file, if the backup is encrypted. A plaintext backup is then restored encrypted.");
-        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false) { from, data, whole, force, keyFile };
+        var command = new DocumentedCommand("restore", Summary, Details, contactsNodes: false)
+        {
+            from, data, whole, force, allowStale, keyFile,
+        };
         command.SetAction((parse, _) =>
         {
             try
             {
-                var (all, folder) = (parse.GetValue(whole), parse.GetValue(from)!.FullName);
+                var all = parse.GetValue(whole);
+                var folder = Path.TrimEndingDirectorySeparator(parse.GetValue(from)!.FullName);
                 if (BackupClusterFile.Read(folder) is { Members: [var first, ..] members })
                     throw new CommandFailure(ExitCode.Usage, $"{folder} contains the backups of {string.Join(", ", members)}. Specify one, such as {Path.Combine(folder, first)}.");
                 if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder, parse.KeyFile(keyFile)) is { } loss)
                     throw new CommandFailure(ExitCode.Failure, loss);
+                using var plan = new RestorePlan(folder, all, parse.GetValue(allowStale), parse.KeyFile(keyFile));
                 var manifest = RestoredFolder.Write(
-                    folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force), parse.KeyFile(keyFile));
+                    folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force), parse.KeyFile(keyFile),
+                    plan.FindRemovals);
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
                 else session.Terminal.Text.WriteLine(
                     $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"
                     + $" and {manifest.Hints} hints " + (all ? "is now its store." : "is staged next to its store, which starts empty."));
+                var output = session.WantsJson(parse) ? session.Terminal.Error : session.Terminal.Text;
+                foreach (var remark in plan.Remarks) output.WriteLine(remark);
                 return Task.FromResult(ExitCode.Success);
             }
             catch (StorageOpenException fault)

@@ -69,8 +69,10 @@ internal sealed class BackupSource : ICopySource
         }
 
         foreach (var node in coverage.Absent) yield return $"{node}: no backup";
-        if (_backups.Properties.Types.Values.Any(static type => type.Properties.Consistent))
-            yield return "A transaction that ran while the backups were being taken may be copied in part.";
+        if (!_backups.Properties.Types.Values.Any(static type => type.Properties.Consistent)) yield break;
+        yield return _backups.Snapshot is { } snapshot ? BackupSet.Describe(snapshot)
+            : "The backups are not a snapshot: a transaction that ran while they were being taken "
+                + "may be copied in part.";
     }
 
     public Task<IReadOnlyList<CopyType>> Types(IReadOnlyList<string> named, CancellationToken cancel)

@@ -13,6 +13,9 @@ internal readonly record struct BackedUpVoter(Voter Voter, GroupState State)
 
     /// <summary>Whether it is still copying, but has kept everything that it accepted in this and the previous epoch.</summary>
     public bool IsSyncingSource => IsCurrent && State.Report is { Role: GroupRole.Syncing, IsSource: true };
+
+    /// <summary>Whether no key can have been reaped without it, up to the epoch that it knows.</summary>
+    public bool HasCurrentRows => IsActive || IsSyncingSource;
 }
 
 /// <summary>Decides whether backups contain every value that a consensus group had chosen when they were taken.</summary>
@@ -24,6 +27,16 @@ internal static class GroupCoverage
     /// <summary>Returns whether the backups of a group's voters intersect every majority.</summary>
     public static bool IsComplete(IReadOnlyList<BackedUpVoter> backups) =>
         backups.Any(backup => Covers(backups, backup.State.Report.Configuration));
+
+    /// <summary>Returns whether, in backups of one instant, those with current rows hold the group's state.</summary>
+    /// <remarks>
+    /// A later configuration chooses nothing until a majority of this one has learned it, and one of those voters would
+    /// be among the backups. A voter that has missed the latest configuration may have keys that were reaped since.
+    /// </remarks>
+    public static bool IsSnapshot(IReadOnlyList<BackedUpVoter> backups) =>
+        backups.Select(static backup => backup.State.Report.Configuration).MaxBy(static c => c.Epoch) is { } latest
+        && Covers(backups, latest)
+        && backups.All(backup => !backup.HasCurrentRows || backup.State.Report.Configuration.Equals(latest));
 
     // Backups differ in age, so a voter that has moved on to a later epoch also counts for an earlier one.
     private static bool Covers(IReadOnlyList<BackedUpVoter> backups, GroupConfiguration configuration)

@@ -204,6 +204,15 @@ public sealed partial class DynamoNode
         return status;
     }
 
+    /// <summary>Runs a function on the consensus hold. Returns false if the node knows no consistent type.</summary>
+    internal bool ChangeHold(Func<ConsensusHold, Instant, bool> change, Instant now, Effects effects)
+    {
+        if (_consensus is null) return false;
+        var result = false;
+        Invoke(_consensus, (hold, at, _) => result = change((ConsensusHold)hold, at), now, effects);
+        return result;
+    }
+
     /// <summary>Handles a message from a node. Non-participants may only query the membership.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
@@ -279,7 +288,7 @@ public sealed partial class DynamoNode
         foreach (var reply in discarded.List.OfType<Effect.Reply>()) effects.Add(reply);
         service.Stop(effects);
         var owed = _replicas.Values.Select(static replica => ((Replica)replica.Machine).TakeUnreportedChanges())
-            .Append((_consensus?.Machine as ConsensusMachine)?.TakeUnreportedChanges());
+            .Append(((_consensus?.Machine as ConsensusHold)?.Machine as ConsensusMachine)?.TakeUnreportedChanges());
         return service.Seal(owed.OfType<RowsChanged>());
     }
 
@@ -470,7 +479,7 @@ public sealed partial class DynamoNode
             MachineKind.Coordinator => node._coordinator,
             MachineKind.Sync => node._sync,
             MachineKind.Rehoming => node._rehoming,
-            MachineKind.Consensus => node._consensus ??= node.Add(node._machines.CreateConsensus()),
+            MachineKind.Consensus => node._consensus ??= node.Add(new ConsensusHold(node._machines.CreateConsensus())),
             MachineKind.Reaper => node._reaper,
             MachineKind.Watch => node.WatchMailbox(),
             _ => node._lister,

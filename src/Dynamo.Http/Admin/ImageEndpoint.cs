@@ -35,8 +35,11 @@ internal static class ImageEndpoint
             return;
         }
 
-        if (!await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
-        var (image, rejection) = await ctx.Node.OpenImage().ConfigureAwait(false);
+        var snapshot = ctx.Target.Query("snapshot");
+        if (snapshot is null && !await RefillGuard.Admit(ctx).ConfigureAwait(false)) return;
+        var (image, rejection) = snapshot is null
+            ? await ctx.Node.OpenImage().ConfigureAwait(false)
+            : ((ctx.Node as IBackupPort)?.FindSnapshot(snapshot)?.OpenReader(), ClusterSnapshotEndpoint.NotOpen);
         if (image is null)
         {
             await HttpResponses.Text(ctx, 409, rejection).ConfigureAwait(false);
@@ -62,6 +65,7 @@ internal static class ImageEndpoint
     private static async Task<bool> SendDatabase(HttpRequestContext ctx, IStoreImage image, ReadOnlyMemory<byte> knownHashes, int chunk, long rate)
     {
         var (started, unchanged) = (Stopwatch.GetTimestamp(), 0);
+        var throttle = new BackupThrottle(rate, () => (ctx.Node as IBackupPort)?.BackgroundShare ?? 1);
         var hash = new byte[ImageWireFormat.HashBytes];
         for (var at = 0L; at < image.Bytes; at += chunk)
         {
@@ -70,15 +74,15 @@ internal static class ImageEndpoint
             var hashOffset = at / chunk * ImageWireFormat.HashBytes;
             var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageWireFormat.HashBytes).SequenceEqual(hash);
             if (isKnown) unchanged++;
-            if (unchanged > 0 && (!isKnown || unchanged * chunk >= MaxUnchangedBytes))
+            var pause = throttle.PauseAfter(chunk, Stopwatch.GetElapsedTime(started));
+            if (unchanged > 0 && (!isKnown || pause > TimeSpan.Zero || unchanged * chunk >= MaxUnchangedBytes))
             {
                 if (!await ChunkedWriter.Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Unchanged, unchanged)).ConfigureAwait(false)) return false;
                 unchanged = 0;
             }
 
             if (!isKnown && !await ChunkedWriter.Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Chunk, bytes.Length, bytes.Span)).ConfigureAwait(false)) return false;
-            var delay = TimeSpan.FromSeconds((double)(at + chunk) / rate) - Stopwatch.GetElapsedTime(started);
-            if (delay > TimeSpan.FromMilliseconds(10)) await Task.Delay(delay, ctx.Aborted).ConfigureAwait(false);
+            if (pause > TimeSpan.Zero) await Task.Delay(pause, ctx.Aborted).ConfigureAwait(false);
         }
 
         return unchanged == 0 || await ChunkedWriter.Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Unchanged, unchanged)).ConfigureAwait(false);

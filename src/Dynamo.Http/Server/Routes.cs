@@ -81,6 +81,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _repair = new(ReadOrAdminister, 0, 0, static ctx => AdminEndpoints.Repair(ctx));
     private readonly Route _backup = new(ReadOrAdminister, 0, 0, BackupEndpoint.Run);
     private readonly Route _image = new(Administer, 0, 0, ImageEndpoint.Read);
+    private readonly Route _clusterSnapshot = new(Administer, 0, 0, ClusterSnapshotEndpoint.Run);
     private readonly Route _readVersions = new(new((Right.Read, "POST")), 0, 0, VersionsEndpoint.Read) { AccessesKeys = true };
     private readonly Route _mergeVersions = new(Administer, 0, 0, VersionsEndpoint.Merge) { AccessesKeys = true };
     private readonly Route _replaceVersion = new(Administer, 0, 0, VersionReplacement.Run) { AccessesKeys = true };
@@ -147,6 +148,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "repair"] => _repair,
         ["admin", "backup"] => _backup,
         ["admin", "backup", "image"] => _image,
+        ["admin", "backup", "snapshot"] => _clusterSnapshot,
         ["admin", "settings"] => _settings,
         ["admin", "versions", "read"] => _readVersions,
         ["admin", "versions", "merge"] => _mergeVersions,

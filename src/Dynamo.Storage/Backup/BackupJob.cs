@@ -11,6 +11,9 @@ public sealed class BackupJob : IDisposable
 
     private const string InMemory = "This node keeps everything in memory; there is nothing to back up.";
 
+    private static readonly TimeSpan SnapshotIdleTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly SnapshotImages? _snapshots;
     private readonly string? _folder;
     private readonly string _runtime;
     private readonly CancellationTokenSource _stop = new();
@@ -21,7 +24,11 @@ public sealed class BackupJob : IDisposable
     /// <summary>Creates the backup job of a node.</summary>
     /// <param name="folder">Its data folder; null for a node that keeps everything in memory.</param>
     /// <param name="runtime">"akka" or "embedded".</param>
-    public BackupJob(string? folder, string runtime) => (_folder, _runtime) = (folder, runtime);
+    public BackupJob(string? folder, string runtime)
+    {
+        (_folder, _runtime) = (folder, runtime);
+        if (folder is not null) _snapshots = new SnapshotImages(folder, runtime, SnapshotIdleTimeout);
+    }
 
     /// <summary>The status of the latest backup; null if none was requested since the process started.</summary>
     public BackupProgress? Progress
@@ -34,6 +41,9 @@ public sealed class BackupJob : IDisposable
 
     /// <summary>Writes the SQLite copy to back up, for an engine that has no such file; null for the SQLite engine.</summary>
     internal Func<CancellationToken, IStoreExport>? Export { get; init; }
+
+    /// <summary>The node's images for snapshots of its cluster; null if its engine cannot extend an image.</summary>
+    internal SnapshotImages? Snapshots => Export is null ? _snapshots : null;
 
     /// <summary>A task that completes when the running backup, if any, has finished.</summary>
     public Task WhenOver => _running;
@@ -55,7 +65,8 @@ public sealed class BackupJob : IDisposable
         Start(target, bytesPerSecond, mark)?.Message ?? "";
 
     /// <summary>Starts a backup like <see cref="Begin"/>. Returns null on success.</summary>
-    internal DynamoError? Start(string target, long bytesPerSecond, BackupMark mark)
+    /// <remarks>The rate is multiplied by <c>share</c>, the node's <see cref="BackgroundPace.Share"/>.</remarks>
+    internal DynamoError? Start(string target, long bytesPerSecond, BackupMark mark, Func<double>? share = null)
     {
         if (_folder is null) return new DynamoError(ErrorCode.Unsupported, InMemory);
         if (!Path.IsPathFullyQualified(target))
@@ -77,8 +88,10 @@ public sealed class BackupJob : IDisposable
             _progress = new BackupProgress(target, true, 0, 0, "");
         }
 
+        var throttle = new BackupThrottle(bytesPerSecond, share ?? (static () => 1));
         _running = Task.Factory.StartNew(
-            () => Run(_folder, target, bytesPerSecond, mark), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => Run(_folder, target, throttle, mark), CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
         return null;
     }
 
@@ -107,10 +120,11 @@ public sealed class BackupJob : IDisposable
     {
         _stop.Cancel();
         _running.Wait();
+        _snapshots?.Dispose();
         _stop.Dispose();
     }
 
-    private void Run(string folder, string target, long rate, BackupMark mark)
+    private void Run(string folder, string target, BackupThrottle rate, BackupMark mark)
     {
         var staged = new StagedBackup(target);
         try

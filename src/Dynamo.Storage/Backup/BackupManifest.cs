@@ -10,6 +10,14 @@ namespace Dynamo.Storage;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupFile(string Name, long Bytes, string Sha256);
 
+/// <summary>A set of backups that together hold all consistent keys of a cluster as of one instant.</summary>
+/// <param name="Id">The random id that their manifests share.</param>
+/// <param name="Nodes">The nodes whose backups belong to it.</param>
+internal sealed record BackupSnapshot(string Id, [property: JsonRequired] IReadOnlyList<string> Nodes)
+{
+    public bool Includes(BackupManifest manifest) => manifest.Snapshot?.Id == Id;
+}
+
 /// <summary>The file <c>manifest.json</c>, which describes a backup and is written last.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BackupManifest
@@ -66,6 +74,10 @@ public sealed record BackupManifest
     public string? EncryptionKeyId { get; init; }
 
     public required IReadOnlyList<BackupFile> Files { get; init; }
+
+    /// <summary>The snapshot that the backup is part of, or null.</summary>
+    [JsonInclude]
+    internal BackupSnapshot? Snapshot { get; init; }
 
     internal static BackupManifest Of(string folder, BackupMark info, string runtime, BackupContents contents)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Core;
 using SQLitePCL;
 
 namespace Dynamo.Storage;
@@ -16,7 +17,8 @@ internal static class DatabaseCopy
     /// <remarks>The copy of an encrypted database has the same key.</remarks>
     /// <exception cref="SqliteFailure">A file cannot be read or written.</exception>
     public static void Run(
-        string source, string target, DataKey? key, long bytesPerSecond, Action<long, long> progress, CancellationToken cancel)
+        string source, string target, DataKey? key, BackupThrottle throttle, Action<long, long> progress,
+        CancellationToken cancel)
     {
         using var from = Connection.Open(source, key, readOnly: true);
         var pageBytes = from.Number("PRAGMA page_size");
@@ -32,8 +34,7 @@ internal static class DatabaseCopy
             var all = copy.Pages * pageBytes;
             var done = all - (copy.PagesLeft * pageBytes);
             progress(done, all);
-            var early = TimeSpan.FromSeconds((double)done / bytesPerSecond) - watch.Elapsed;
-            if (early > TimeSpan.FromMilliseconds(1)) cancel.WaitHandle.WaitOne(early);
+            cancel.WaitHandle.WaitOne(throttle.PauseAfter(StepPages * pageBytes, watch.Elapsed));
         }
     }
 }

@@ -21,6 +21,12 @@ internal sealed class LogPages
     private const int SaltAt = 16, SaltBytes = 8, ChecksumAt = 24;
 
     private readonly Dictionary<long, long> _pages = [];
+    private byte[] _salt = [];
+    private bool _isBigEndian;
+
+    // The end of the last commit, and the checksum up to there.
+    private long _end = HeaderBytes;
+    private (uint, uint) _sum;
 
     private LogPages(int pageBytes) => PageBytes = pageBytes;
 
@@ -41,27 +47,48 @@ internal sealed class LogPages
         var isBigEndian = magic == (Magic | 1);
         var sum = AddToChecksum(header.AsSpan(0, ChecksumAt), isBigEndian, default);
         if ((magic & ~1U) != Magic || !ChecksumMatches(header.AsSpan(ChecksumAt), sum)) return new LogPages(0);
-        var log = new LogPages((int)BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(8)));
-        var frameBytes = FrameHeaderBytes + log.PageBytes;
-        var uncommitted = new Dictionary<long, long>();
-        for (long at = HeaderBytes; at + frameBytes <= length; at += frameBytes)
+        var log = new LogPages((int)BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(8)))
         {
-            var frame = read(at, frameBytes).Span;
-            if (!frame.Slice(8, SaltBytes).SequenceEqual(header.AsSpan(SaltAt, SaltBytes))) break;
-            sum = AddToChecksum(frame[FrameHeaderBytes..], isBigEndian, AddToChecksum(frame[..8], isBigEndian, sum));
-            if (!ChecksumMatches(frame[16..], sum)) break;
-            uncommitted[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameHeaderBytes;
-            if (BinaryPrimitives.ReadUInt32BigEndian(frame[4..]) is not (> 0 and var pages)) continue;
-            foreach (var (page, offset) in uncommitted) log._pages[page] = offset;
-            uncommitted.Clear();
-            log.Count = pages;
-        }
-
+            _salt = header[SaltAt..(SaltAt + SaltBytes)],
+            _isBigEndian = isBigEndian,
+            _sum = sum,
+        };
+        log.ReadFrames(length, read);
         return log;
+    }
+
+    /// <summary>Attempts to add the later commits of the same log. Returns false if it must be read again.</summary>
+    /// <remarks>A commit whose sync fails is overwritten by the next one, which breaks the checksum chain.</remarks>
+    /// <inheritdoc cref="Read" path="/param"/>
+    public bool TryExtend(long length, Func<long, int, ReadOnlyMemory<byte>> read)
+    {
+        if (Count == 0 || length < _end || !ChecksumMatches(read(_end - PageBytes - 8, 8).Span, _sum)) return false;
+        ReadFrames(length, read);
+        return true;
     }
 
     /// <summary>Attempts to find the offset of a page's latest version. Page numbers start at 1.</summary>
     public bool TryFind(long page, out long at) => _pages.TryGetValue(page, out at);
+
+    private void ReadFrames(long length, Func<long, int, ReadOnlyMemory<byte>> read)
+    {
+        var (frameBytes, sum) = (FrameHeaderBytes + PageBytes, _sum);
+        var uncommitted = new Dictionary<long, long>();
+        for (var at = _end; at + frameBytes <= length; at += frameBytes)
+        {
+            var frame = read(at, frameBytes).Span;
+            if (!frame.Slice(8, SaltBytes).SequenceEqual(_salt)) break;
+            sum = AddToChecksum(frame[FrameHeaderBytes..], _isBigEndian, AddToChecksum(frame[..8], _isBigEndian, sum));
+            if (!ChecksumMatches(frame[16..], sum)) break;
+            uncommitted[BinaryPrimitives.ReadUInt32BigEndian(frame)] = at + FrameHeaderBytes;
+            if (BinaryPrimitives.ReadUInt32BigEndian(frame[4..]) is not (> 0 and var pages)) continue;
+            foreach (var (page, offset) in uncommitted) _pages[page] = offset;
+            uncommitted.Clear();
+            Count = pages;
+            _end = at + frameBytes;
+            _sum = sum;
+        }
+    }
 
     private static bool ChecksumMatches(ReadOnlySpan<byte> bytes, (uint, uint) sum) =>
         (BinaryPrimitives.ReadUInt32BigEndian(bytes), BinaryPrimitives.ReadUInt32BigEndian(bytes[4..])) == sum;

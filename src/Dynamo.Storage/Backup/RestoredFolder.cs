@@ -15,6 +15,7 @@ namespace Dynamo.Storage;
 public static class RestoredFolder
 {
     private const string Name = "restored";
+    private const int RemovalsPerWrite = 1_000;
 
     /// <summary>Returns the directory of the backup within a data directory.</summary>
     internal static string In(string data) => Path.Combine(data, Name);
@@ -40,7 +41,10 @@ public static class RestoredFolder
 
     /// <summary>Restores a backup that may be encrypted. With a key file, a plaintext backup is restored encrypted.</summary>
     /// <exception cref="StorageOpenException">The restore failed; the node will not start from partial data.</exception>
-    internal static BackupManifest Write(string from, string data, bool wholeCluster, bool force, string? keyFile)
+    /// <remarks><c>findRemovals</c> runs before anything is written, and returns the rows to omit, or null.</remarks>
+    internal static BackupManifest Write(
+        string from, string data, bool wholeCluster, bool force, string? keyFile,
+        Func<BackupManifest, IEnumerable<StoreChange>?>? findRemovals = null)
     {
         var manifest = BackupManifest.Verify(from);
         var keys = OperatorKeys.Read(keyFile);
@@ -53,6 +57,7 @@ public static class RestoredFolder
         if (File.Exists(Path.Combine(data, SqliteEngine.FileName)))
             throw new StorageOpenException($"The data folder {data} holds a store already; remove the folder first to replace its data.");
         if (Directory.Exists(target)) throw new StorageOpenException($"The data folder {data} holds a backup that its node has not read yet.");
+        var removals = findRemovals?.Invoke(manifest);
         try
         {
             DataFolder.Claim(data, manifest.Runtime, new NodeId(manifest.Node), manifest.Cluster);
@@ -62,6 +67,7 @@ public static class RestoredFolder
             var staged = EncryptedFiles.In(staging);
             if (key is null && keys is not null) key = CopyEncrypted(from, staged, keys);
             else CopyFiles(manifest, from, staging);
+            if (removals is not null) Remove(removals, staging, key);
             // The node's key file need not list the key of an old backup.
             key?.Rewrap(keys!, staged.Path);
             DiskSync.Directory(staging);
@@ -123,7 +129,32 @@ public static class RestoredFolder
         }
     }
 
-    private static void CopyFiles(BackupManifest manifest, string from, string staging)
+    // Goes through the engine, which also removes the rows' index terms and large values.
+    private static void Remove(IEnumerable<StoreChange> removals, string staging, DataKey? key)
+    {
+        var options = new SqliteOptions
+        {
+            Folder = staging,
+            DataKey = key,
+            Sync = SyncMode.Process,
+            RedoLogBytes = 0,
+            Migrates = false,
+        };
+        using (var store = SqliteEngine.OpenLocked(options))
+        {
+            foreach (var batch in removals.Chunk(RemovalsPerWrite))
+            {
+                var written = new TaskCompletionSource<WriteResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+                store.Enqueue(batch, written.SetResult);
+                if (written.Task.GetAwaiter().GetResult().Error is { } error) throw new IOException(error);
+            }
+        }
+
+        FinishedDatabase.VerifyAndSync(options.Database, key);
+    }
+
+    /// <summary>Copies and syncs the files that a manifest lists.</summary>
+    internal static void CopyFiles(BackupManifest manifest, string from, string staging)
     {
         foreach (var file in manifest.Files)
         {

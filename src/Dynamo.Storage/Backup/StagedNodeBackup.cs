@@ -43,6 +43,9 @@ internal sealed class StagedNodeBackup : IDisposable
         _store = PrivateFiles.Open(store, FileMode.OpenOrCreate);
     }
 
+    /// <summary>The staging directory.</summary>
+    public string Folder => _staging;
+
     /// <summary>The number of bytes staged so far.</summary>
     public long Bytes => _store.Length;
 
@@ -91,16 +94,25 @@ internal sealed class StagedNodeBackup : IDisposable
     }
 
     /// <summary>Makes the finished backup the node's backup, deleting the previous one if it is still there.</summary>
-    public void Commit()
+    public void Commit() => Commit([this]);
+
+    /// <summary>Commits the backups of several nodes, and deletes no previous one until all are in place.</summary>
+    public static void Commit(IReadOnlyList<StagedNodeBackup> backups)
     {
-        PrivateFiles.CreateDirectory(Path.GetDirectoryName(_old)!);
-        if (Directory.Exists(_current)) Directory.Move(_current, _old);
-        Directory.Move(_staging, _current);
-        // The previous backup is deleted only once a power failure can no longer undo the rename.
-        DiskSync.ParentOf(_current);
-        if (Directory.Exists(_old)) Directory.Delete(_old, recursive: true);
-        RemoveParentIfEmpty(_old);
-        RemoveParentIfEmpty(_staging);
+        if (backups is not [var first, ..]) return;
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(first._old)!);
+        foreach (var backup in backups)
+        {
+            if (Directory.Exists(backup._current)) Directory.Move(backup._current, backup._old);
+            Directory.Move(backup._staging, backup._current);
+        }
+
+        // The previous backups are deleted only once a power failure can no longer undo the renames.
+        DiskSync.ParentOf(first._current);
+        foreach (var backup in backups)
+            if (Directory.Exists(backup._old)) Directory.Delete(backup._old, recursive: true);
+        RemoveParentIfEmpty(first._old);
+        RemoveParentIfEmpty(first._staging);
     }
 
     /// <summary>Deletes the finished backup and leaves the previous one in place.</summary>

@@ -36,7 +36,6 @@ internal sealed class StoreImage : IStoreImage, IEncryptedImage
             _connection = Connection.Open(path, key, readOnly: true);
             // The image extends to the last commit in the write-ahead log, which can be later than the snapshot.
             OpenStores.BeginSnapshot(_connection, path, whileComplete: FindPages);
-            Bytes = _pages is { Count: > 0 } pages ? pages.Count * pages.PageBytes : _fileBytes;
         }
         catch (SqliteFailure fault)
         {
@@ -54,7 +53,7 @@ internal sealed class StoreImage : IStoreImage, IEncryptedImage
 
     public string Runtime { get; }
 
-    public long Bytes { get; }
+    public long Bytes { get; private set; }
 
     public string? WrappedKey { get; }
 
@@ -76,16 +75,29 @@ internal sealed class StoreImage : IStoreImage, IEncryptedImage
         return Read(at, count);
     }
 
+    /// <summary>Extends the image to the last commit. The redo log must have been suspended all along.</summary>
+    /// <remarks>The log restarts at most once during a read transaction, and then has all later commits.</remarks>
+    /// <exception cref="StoreFailedException">The log cannot be read.</exception>
+    public void Extend()
+    {
+        do
+        {
+            if (IsSameLog() && _pages?.TryExtend(Size(_log), ReadLog) == true) continue;
+            _logHeader = ReadLogHeader();
+            _pages = LogPages.Read(Size(_log), ReadLog);
+        }
+        while (!IsSameLog());
+        Bytes = _pages is { Count: > 0 } pages ? pages.Count * pages.PageBytes : _fileBytes;
+    }
+
     public void Dispose() => _connection.Dispose();
 
     private void FindPages()
     {
         _file = _connection.Handle.FileOf(NativeFile.Database);
         _log = _connection.Handle.FileOf(NativeFile.Log);
-        _logHeader = ReadLogHeader();
         _fileBytes = Size(_file);
-        _pages = LogPages.Read(Size(_log), ReadLog);
-        if (!IsSameLog()) _pages = null;
+        Extend();
     }
 
     private byte[] ReadLogHeader() => Size(_log) < LogPages.HeaderBytes ? [] : ReadLog(0, LogPages.HeaderBytes).ToArray();

@@ -22,6 +22,16 @@ internal static class OpenStores
             : null;
     }
 
+    /// <summary>Makes a store's commits bypass its redo log until the returned action is called.</summary>
+    /// <exception cref="StoreFailedException">The store is not open.</exception>
+    public static Action SuspendRedoLog(string database)
+    {
+        if (!Stores.TryGetValue(Path.GetFullPath(database), out var store))
+            throw new StoreFailedException(WriteFailures.StoreClosed);
+        store.Writer.Transactions.SuspendRedoLog();
+        return store.Writer.Transactions.ResumeRedoLog;
+    }
+
     /// <summary>Begins a read transaction on a database at a time when it holds every durable write.</summary>
     /// <param name="connection">The connection.</param>
     /// <param name="database">The path of its database.</param>

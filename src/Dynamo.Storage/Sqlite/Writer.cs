@@ -14,8 +14,8 @@ internal sealed class Writer : IDisposable
     // Bounds fire-and-forget maintenance, which has no backpressure.
     private const int MaxQueuedMaintenance = 64;
 
-    // A backup waits for these steps, so they are larger than those of an ordinary flush.
-    private const int RowsPerBackupStep = 512;
+    // A backup waits for these steps, so they are larger than those of an ordinary flush unless clients wait too.
+    private const int RowsPerBackupStep = 512, RowsPerBusyBackupStep = 128;
 
     private readonly List<QueuedWrite> _batch = [];
     private readonly Overlay _overlay;
@@ -52,7 +52,7 @@ internal sealed class Writer : IDisposable
         try
         {
             for (var isEmpty = false; !isEmpty;)
-                if (RunOnThread(() => Transactions.FlushStep(RowsPerBackupStep, out isEmpty)) is { } error)
+                if (RunOnThread(() => Transactions.FlushStep(BackupStepRows(), out isEmpty)) is { } error)
                     throw new StoreFailedException(error);
             action();
         }
@@ -81,6 +81,8 @@ internal sealed class Writer : IDisposable
 
     /// <summary>Closes the database. Call <see cref="Finish"/> first.</summary>
     public void Dispose() => Transactions.Dispose();
+
+    private int BackupStepRows() => _batch.Count > 0 ? RowsPerBusyBackupStep : RowsPerBackupStep;
 
     private string? RunOnThread(Func<string?> work)
     {

@@ -68,7 +68,7 @@ public sealed class TransactionToolTests : CopyFixture
 
         var backups = await Backup(source);
         var copy = await Start("copy");
-        Assert.Contains("may be copied in part", Exits(0, await Copy(backups, copy)).Text);
+        Assert.Contains("are snapshot", Exits(0, await Copy(backups, copy)).Text);
         await AssertCommittedState(copy);
         Exits(0, await Copy(backups, copy, "--verify"));
         Exits(0, await Copy(source["node1"].Url, copy, "--verify"));
