@@ -100,6 +100,9 @@ internal sealed class EmbeddedNode : IDisposable
 
     public BackupJob Backups { get; }
 
+    /// <inheritdoc cref="DynamoNode.BackgroundShare"/>
+    public double BackgroundShare => _node.BackgroundShare;
+
     /// <summary>The current, immutable view of the cluster.</summary>
     public ClusterView? View { get; private set; }
 

@@ -8,7 +8,7 @@ using Dynamo.Telemetry;
 namespace Dynamo.Node;
 
 /// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
-internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort
+internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort
 {
     private volatile DynamoSystem _node = initial;
 
@@ -85,7 +85,8 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
     public async Task<string> Backup(string folder, long? bytesPerSecond)
     {
         await BackupJob.Flush(_node.Store).ConfigureAwait(false);
-        return backups.Begin(folder, bytesPerSecond ?? BackupJob.StandardRate, _node.MarkBackup());
+        var rate = bytesPerSecond ?? BackupJob.StandardRate;
+        return backups.Start(folder, rate, _node.MarkBackup(), () => BackgroundShare)?.Message ?? "";
     }
 
     public async Task<(IStoreImage? Image, string Refusal)> OpenImage()
@@ -94,6 +95,16 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
         return (backups.OpenImage(_node.MarkBackup(), out var refusal), refusal);
     }
 
+    public async Task OpenSnapshot(string id)
+    {
+        await BackupJob.Flush(_node.Store).ConfigureAwait(false);
+        backups.Snapshots?.Open(id, _node.MarkBackup());
+    }
+
+    public bool SupportsSnapshots => backups.Snapshots is not null;
+    public ISnapshotImage? FindSnapshot(string id) => backups.Snapshots?.Find(id);
+    public Task<bool> ChangeHold(Func<ConsensusHold, Instant, bool> change) => _node.ChangeHold(change);
+    public double BackgroundShare => _node.BackupShare;
     public bool IsRefilling => NodeData.IsRefilling(_node.View, _node.Store);
     public BackupProgress? LastBackup => backups.Progress;
     public Task<RestoreProgress?> Restore() => Task.FromResult(_node.Restore);

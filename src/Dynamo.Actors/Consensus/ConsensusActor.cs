@@ -6,14 +6,26 @@ namespace Dynamo.Actors;
 internal sealed class ConsensusActor : MachineActor
 {
     private readonly ConsensusMachine _consensus;
+    private readonly ConsensusHold _hold;
 
     public ConsensusActor(NodeWiring wiring)
-        : this(wiring, wiring.Machines.CreateConsensus())
+        : this(wiring, new ConsensusHold(wiring.Machines.CreateConsensus()))
     {
     }
 
-    private ConsensusActor(NodeWiring wiring, ConsensusMachine consensus)
-        : base(wiring, consensus) => _consensus = consensus;
+    private ConsensusActor(NodeWiring wiring, ConsensusHold hold)
+        : base(wiring, hold)
+    {
+        _hold = hold;
+        _consensus = (ConsensusMachine)hold.Machine;
+    }
+
+    protected override bool OnInput(object message, Instant now)
+    {
+        if (message is not RunOnHold run) return false;
+        run.Action(_hold, now);
+        return true;
+    }
 
     // Writes that are still in progress will complete without this actor.
     protected override void PostStop()
