@@ -2,14 +2,15 @@ using System.Collections.Immutable;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>A condition or filter. Evaluation never fails: a missing value or a type mismatch does not match.</summary>
+/// <summary>A condition or filter. A missing value or a type mismatch is no error, and does not match.</summary>
 internal abstract class Condition : ExpressionNode
 {
     /// <summary>Gets the top-level attributes that the condition reads, possibly with repetitions.</summary>
     public abstract IEnumerable<string> Attributes { get; }
 
     /// <summary>Evaluates the condition. A missing item is passed as null, and has no attributes.</summary>
-    public abstract bool Matches(Item? item);
+    /// <exception cref="ApiException">The deadline has passed.</exception>
+    public abstract bool Matches(Item? item, Deadline deadline = default);
 }
 
 /// <summary>Conditions joined by AND or by OR.</summary>
@@ -21,11 +22,11 @@ internal sealed class Junction(ImmutableArray<Condition> parts, bool isOr) : Con
 
     public override IEnumerable<string> Attributes => parts.SelectMany(static part => part.Attributes);
 
-    public override bool Matches(Item? item)
+    public override bool Matches(Item? item, Deadline deadline = default)
     {
         foreach (var part in parts)
         {
-            if (part.Matches(item) == isOr) return isOr;
+            if (part.Matches(item, deadline) == isOr) return isOr;
         }
 
         return !isOr;
@@ -37,7 +38,7 @@ internal sealed class Negation(Condition condition) : Condition
 {
     public override IEnumerable<string> Attributes => condition.Attributes;
 
-    public override bool Matches(Item? item) => !condition.Matches(item);
+    public override bool Matches(Item? item, Deadline deadline = default) => !condition.Matches(item, deadline);
 }
 
 /// <summary>The comparisons and Boolean functions.</summary>
@@ -93,18 +94,20 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
     public override IEnumerable<string> Attributes =>
         operands.SelectMany(static operand => operand.Paths).Select(static path => path.Attribute);
 
-    public override bool Matches(Item? item)
+    public override bool Matches(Item? item, Deadline deadline = default)
     {
+        deadline.Check();
         item ??= Item.Empty;
         if (operands[0].Evaluate(item) is not { } subject)
             return kind is PredicateKind.NotExists or PredicateKind.NotEqual;
         if (kind is PredicateKind.Exists or PredicateKind.NotExists) return kind == PredicateKind.Exists;
         if (kind == PredicateKind.In) return IsIn(subject, item);
         if (operands[1].Evaluate(item) is not { } other) return kind == PredicateKind.NotEqual;
+        if (kind == PredicateKind.Contains) return Contains(subject, other, item);
         return Holds(kind, subject, other, kind == PredicateKind.Between ? operands[2].Evaluate(item) : null);
     }
 
-    /// <summary>Evaluates a predicate of two values, or BETWEEN, which alone uses <paramref name="upper"/>.</summary>
+    /// <summary>Evaluates a comparison of two values, or BETWEEN, which alone uses <paramref name="upper"/>.</summary>
     public static bool Holds(PredicateKind kind, AttributeValue subject, AttributeValue other, AttributeValue? upper) =>
         kind switch
         {
@@ -116,9 +119,8 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
             PredicateKind.GreaterOrEqual => Compare(subject, other) >= 0,
             PredicateKind.Between => Compare(subject, other) >= 0 && Compare(subject, upper) <= 0,
             PredicateKind.BeginsWith => AreSequences(subject, other) && subject.Bytes.Span.StartsWith(other.Bytes.Span),
-            PredicateKind.Contains => Contains(subject, other),
             PredicateKind.HasType => AttributeTypes.Named(other.Bytes.Span) == subject.Type,
-            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "The predicate does not take two values."),
+            _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "The predicate is not a comparison."),
         };
 
     // Null if the values have no order. Every comparison with null is false.
@@ -130,16 +132,11 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
     private static bool AreSequences(AttributeValue left, AttributeValue right) =>
         left.Type == right.Type && left.Type is AttributeType.S or AttributeType.B;
 
-    private static bool Contains(AttributeValue whole, AttributeValue part)
+    private bool Contains(AttributeValue whole, AttributeValue part, Item item)
     {
         if (AreSequences(whole, part)) return Substring.Contains(whole.Bytes.Span, part.Bytes.Span);
         if (whole.Type != AttributeType.L && !whole.Type.IsSet()) return false;
-        foreach (var element in whole.Elements)
-        {
-            if (element == part) return true;
-        }
-
-        return false;
+        return operands[0].IndexFor(item).Contains(whole, part);
     }
 
     private bool IsIn(AttributeValue subject, Item item)

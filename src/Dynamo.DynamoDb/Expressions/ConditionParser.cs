@@ -17,11 +17,11 @@ namespace Dynamo.DynamoDb;
 internal sealed class ConditionParser(string parameter, string text, Placeholders placeholders)
     : ExpressionParser(parameter, text, placeholders, Keywords)
 {
-    private const int MaxInOperands = 100;
+    public const int MaxInOperands = 100;
 
     private static readonly string[] Keywords = ["AND", "OR", "NOT", "BETWEEN", "IN"];
 
-    private static readonly (string Symbol, PredicateKind Kind)[] Comparators =
+    public static readonly (string Symbol, PredicateKind Kind)[] Comparators =
     [
         ("=", PredicateKind.Equal), ("<>", PredicateKind.NotEqual),
         ("<", PredicateKind.Less), ("<=", PredicateKind.LessOrEqual),

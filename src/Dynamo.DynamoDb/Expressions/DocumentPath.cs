@@ -43,7 +43,7 @@ internal sealed class DocumentPath(ImmutableArray<PathStep> steps) : Operand
     public ImmutableArray<PathStep> Steps => steps;
 
     /// <summary>Gets the name of the top-level attribute.</summary>
-    public string Attribute => steps[0].ToString();
+    public string Attribute => field ??= steps[0].ToString();
 
     public override IEnumerable<DocumentPath> Paths => [this];
 
@@ -55,8 +55,9 @@ internal sealed class DocumentPath(ImmutableArray<PathStep> steps) : Operand
         var value = item.Map;
         foreach (var step in steps)
         {
-            if ((step.IsIndex ? value.Element(step.Index) : value.Member(step.Name.Span)) is not { } next) return null;
-            value = next;
+            var next = step.IsIndex ? item.Index.Element(value, step.Index) : item.Index.Member(value, step.Name.Span);
+            if (next is null) return null;
+            value = next.Value;
         }
 
         return value;

@@ -156,7 +156,7 @@ internal abstract class ExpressionParser
     {
         if (!IsAtValue) throw SyntaxError();
         var key = Take();
-        if (_placeholders.UseValue(key) is { } value) return new Constant(value);
+        if (_placeholders.UseValue(key) is { } value) return value;
         Report(ExpressionFault.UndefinedValue,
             $"An expression attribute value used in expression is not defined; attribute value: {key}");
         return new Constant(AttributeValue.Null);

@@ -24,6 +24,7 @@ internal sealed class KeyCondition
     public KeySelection Resolve(IReadOnlyList<KeyAttribute> partition, IReadOnlyList<KeyAttribute> sort)
     {
         if (_predicates.Count > 2 && partition.Count == 1 && sort.Count <= 1) throw WrongCount();
+        if (sort.Count > 1) CheckSortPrefix(sort);
         var count = Math.Max(_predicates.Count, partition.Count);
         var used = partition.Concat(sort).Take(count).Select(PredicateOn).ToImmutableArray();
         var equalities = Math.Max(used.Length - 1, partition.Count);
@@ -71,7 +72,8 @@ internal sealed class KeyCondition
             [.. operands.OfType<Constant>().Select(static constant => constant.Value)]);
     }
 
-    private static PredicateKind Mirror(PredicateKind kind) => kind switch
+    /// <summary>Returns the comparison that has the same result with its operands swapped.</summary>
+    public static PredicateKind Mirror(PredicateKind kind) => kind switch
     {
         PredicateKind.Less => PredicateKind.Greater,
         PredicateKind.LessOrEqual => PredicateKind.GreaterOrEqual,
@@ -101,6 +103,17 @@ internal sealed class KeyCondition
             default:
                 throw InvalidOperator(condition is Negation ? "NOT" : "OR");
         }
+    }
+
+    private void CheckSortPrefix(IReadOnlyList<KeyAttribute> sort)
+    {
+        var last = sort.Count - 1;
+        while (last > 0 && !_predicates.ContainsKey(sort[last].Name)) last--;
+        var open = sort.Take(last).Select(static key => key.Name)
+            .Where(name => _predicates.GetValueOrDefault(name)?.Kind != PredicateKind.Equal).ToList();
+        if (open.Count == 0) return;
+        throw ApiException.Validation($"RANGE key attributes {string.Join(", ", open)} must have equality conditions "
+            + $"specified in the query because a condition is present on key attribute {sort[last].Name}");
     }
 
     private KeyPredicate PredicateOn(KeyAttribute key)

@@ -13,6 +13,10 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
     public ImmutableArray<AttributeValue> Partition { get; } =
         [.. predicates.Take(partitionCount).Select(static predicate => predicate.Values[0])];
 
+    /// <summary>Gets a range of the attribute after those of the predicates, which are then equalities.</summary>
+    /// <remarks>Unlike a predicate, it can have two exclusive bounds, as a PartiQL statement can.</remarks>
+    public (KeyAttribute Attribute, KeyInterval Interval)? Next { get; init; }
+
     /// <summary>Returns the selected range of the bytes of a key's only sort attribute.</summary>
     /// <returns>
     /// An inclusive start and an exclusive end, which is null if there is none. A bound can be one byte longer than the
@@ -20,25 +24,25 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
     /// </returns>
     public (byte[] From, byte[]? To) SortKeyRange()
     {
+        if (Next is (_, var next)) return (next.From, next.To);
         if (predicates.Length == partitionCount) return ([], null);
         var (_, kind, values) = predicates[^1];
-        var first = values[0].Bytes.ToArray();
-        byte[] afterLast = [.. values[^1].Bytes.Span, 0];
-        return kind switch
-        {
-            PredicateKind.Less => ([], first),
-            PredicateKind.LessOrEqual => ([], afterLast),
-            PredicateKind.Greater => (afterLast, null),
-            PredicateKind.GreaterOrEqual => (first, null),
-            PredicateKind.BeginsWith => (first, KeyBytes.PrefixEnd(first)),
-            _ => (first, afterLast),
-        };
+        var (from, to) = KeyInterval.Of(kind, values[0], values[^1]);
+        return (from, to);
     }
 
     /// <summary>Returns the selected range of the <see cref="KeyBytes.Delimited"/> values of the whole key.</summary>
     /// <returns>An inclusive start and an exclusive end. They also hold if more bytes follow each key.</returns>
     public (byte[] From, byte[] To) DelimitedRange()
     {
+        if (Next is var (attribute, next))
+        {
+            var leading = KeyBytes.Delimited(predicates.Select(static predicate => predicate.Values[0]));
+            return (Bound(next.From), next.To is null ? End(leading) : Bound(next.To));
+
+            byte[] Bound(byte[] bytes) => [.. leading, .. KeyBytes.Delimited([new(attribute.Type, bytes)])];
+        }
+
         var (_, kind, values) = predicates[^1];
         var equal = predicates[..^1].Select(static predicate => predicate.Values[0]).ToArray();
         var prefix = KeyBytes.Delimited(equal);
@@ -60,7 +64,8 @@ internal sealed class KeySelection(ImmutableArray<KeyPredicate> predicates, int 
     }
 
     /// <summary>Returns whether an item or key satisfies the whole key condition.</summary>
-    public bool Matches(Item item) => MatchesFirst(predicates.Length, item);
+    public bool Matches(Item item) => MatchesFirst(predicates.Length, item)
+        && (Next is not var (key, next) || (item[key.Name] is { } value && next.Contains(value.Bytes.Span)));
 
     /// <summary>Returns whether an item or key has the selected partition key.</summary>
     public bool MatchesPartition(Item item) => MatchesFirst(partitionCount, item);

@@ -37,18 +37,19 @@ internal static class LegacyConditions
     private static ImmutableArray<Condition> ReadParts(JsonElement request, string parameter)
     {
         var parts = ImmutableArray.CreateBuilder<Condition>();
+        var reader = ValueReader.ForOperands(parameter);
         var operands = 0;
         foreach (var (attribute, json) in LegacyParameters.Entries(request, parameter))
         {
             var location = $"{JsonNamingPolicy.CamelCase.ConvertName(parameter)}.{attribute}.member.comparisonOperator";
             var comparison = LegacyParameters.Choice(json, "ComparisonOperator", location, Operators);
             AttributeValue[]? values = JsonInput.Member(json, "AttributeValueList") is { } list
-                ? [.. JsonInput.Elements(list).Select(AttributeValue.Read)]
+                ? [.. JsonInput.Elements(list).Take(MaxOperands).Select(reader.Read)]
                 : null;
             operands += 1 + (values?.Length ?? 0);
             if (operands > MaxOperands)
                 throw ApiException.InvalidParameter($"{parameter} has more than {MaxOperands} attributes and values");
-            if (parameter == "Expected") parts.Add(Expectation(attribute, json, comparison, values));
+            if (parameter == "Expected") parts.Add(Expectation(reader, attribute, json, comparison, values));
             else if (comparison is not null) parts.Add(Translate(attribute, comparison, values ?? []));
             else throw LegacyParameters.Violation(null, location, "not be null");
         }
@@ -57,9 +58,9 @@ internal static class LegacyConditions
     }
 
     private static Condition Expectation(
-        string attribute, JsonElement json, string? comparison, AttributeValue[]? values)
+        ValueReader reader, string attribute, JsonElement json, string? comparison, AttributeValue[]? values)
     {
-        AttributeValue? value = JsonInput.Member(json, "Value") is { } given ? AttributeValue.Read(given) : null;
+        AttributeValue? value = JsonInput.Member(json, "Value") is { } given ? reader.Read(given) : null;
         bool? exists = JsonInput.Member(json, "Exists") is { } flag ? JsonInput.Boolean(flag) : null;
         if (value is not null && values is not null)
             throw Invalid("Value and AttributeValueList cannot be used together");

@@ -7,10 +7,14 @@ namespace Dynamo.DynamoDb;
 /// <summary>Translates the legacy AttributesToGet and AttributeUpdates. Their names are literal, never paths.</summary>
 internal static class LegacyParameters
 {
+    // No item has room for this many distinct names.
+    private const int MaxAttributes = 150_000;
+
     /// <summary>Reads AttributesToGet. Returns null if it is absent.</summary>
     public static Projection? ReadProjection(JsonElement request)
     {
         if (JsonInput.Member(request, "AttributesToGet") is not { } list) return null;
+        CheckCount("AttributesToGet", RequestReader.Expect(list, JsonValueKind.Array).GetArrayLength());
         var paths = new PathTree();
         foreach (var element in JsonInput.Elements(list))
         {
@@ -29,9 +33,10 @@ internal static class LegacyParameters
     {
         var actions = ImmutableArray.CreateBuilder<UpdateAction>();
         var paths = new PathTree();
+        var reader = ValueReader.ForOperands("AttributeUpdates");
         foreach (var (attribute, json) in Entries(request, "AttributeUpdates"))
         {
-            var action = ReadAction(attribute, json);
+            var action = ReadAction(reader, attribute, json);
             paths.Add(action.Path);
             actions.Add(action);
         }
@@ -44,6 +49,7 @@ internal static class LegacyParameters
     {
         var entries = new OrderedDictionary<string, JsonElement>();
         if (JsonInput.Member(request, parameter) is not { } map) return entries;
+        CheckCount(parameter, RequestReader.Expect(map, JsonValueKind.Object).GetPropertyCount());
         foreach (var member in JsonInput.Members(map))
         {
             if (member.Value.ValueKind != JsonValueKind.Null) entries[CheckName(member.Name)] = member.Value;
@@ -67,13 +73,19 @@ internal static class LegacyParameters
         $"1 validation error detected: Value {(value is null ? "null" : $"'{value}'")} at '{location}' "
         + $"failed to satisfy constraint: Member must {requirement}");
 
+    private static void CheckCount(string parameter, int count)
+    {
+        if (count > MaxAttributes)
+            throw ApiException.InvalidParameter($"{parameter} has more than {MaxAttributes} attributes");
+    }
+
     private static string CheckName(string name)
     {
         ValueReader.CheckName(Encoding.UTF8.GetByteCount(name));
         return name;
     }
 
-    private static UpdateAction ReadAction(string attribute, JsonElement json)
+    private static UpdateAction ReadAction(ValueReader reader, string attribute, JsonElement json)
     {
         var path = DocumentPath.Of(attribute);
         var action = Choice(json, "Action", $"attributeUpdates.{attribute}.member.action", ["ADD", "DELETE", "PUT"]);
@@ -85,7 +97,7 @@ internal static class LegacyParameters
                     "Only DELETE action is allowed when no attribute value is specified");
         }
 
-        var value = AttributeValue.Read(given);
+        var value = reader.Read(given);
         var kind = action switch
         {
             "ADD" when value.Type.IsSet() || value.Type is AttributeType.N or AttributeType.L => UpdateKind.Add,

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Dynamo.DynamoDb;
 
 /// <summary>A node of an expression's tree: a <see cref="Condition"/> or an <see cref="Operand"/>.</summary>
@@ -17,6 +15,9 @@ internal abstract class Operand : ExpressionNode
     /// <summary>Returns the value, or null if there is none.</summary>
     public abstract AttributeValue? Evaluate(Item item);
 
+    /// <summary>Returns the index for lookups in the operand's value.</summary>
+    public virtual ValueIndex IndexFor(Item item) => item.Index;
+
     /// <summary>Returns the value for an update, in which a missing value is an error.</summary>
     public AttributeValue Require(Item item) => Evaluate(item) ?? throw ApiException.Validation(
         "The provided expression refers to an attribute that does not exist in the item");
@@ -29,6 +30,8 @@ internal abstract class Operand : ExpressionNode
 /// <summary>A value from the request.</summary>
 internal sealed class Constant(AttributeValue value) : Operand
 {
+    private ValueIndex? _index;
+
     public AttributeValue Value => value;
 
     public override AttributeType? KnownType => value.Type;
@@ -36,6 +39,8 @@ internal sealed class Constant(AttributeValue value) : Operand
     public override IEnumerable<DocumentPath> Paths => [];
 
     public override AttributeValue? Evaluate(Item item) => value;
+
+    public override ValueIndex IndexFor(Item item) => _index ??= new ValueIndex();
 }
 
 /// <summary>The function <c>size</c>. It has no value for numbers, Booleans and nulls.</summary>
@@ -51,10 +56,8 @@ internal sealed class SizeOf(Operand operand) : Operand
         int? size = value.Type switch
         {
             AttributeType.N or AttributeType.BOOL or AttributeType.NULL => null,
-            AttributeType.S => Encoding.UTF8.GetCharCount(value.Bytes.Span),
             AttributeType.B => value.Bytes.Length,
-            AttributeType.M => value.Entries.Count(),
-            _ => value.Elements.Count(),
+            _ => operand.IndexFor(item).Count(value),
         };
         return size is { } count ? AttributeValue.Of(Number.Of(count)) : null;
     }
@@ -71,16 +74,19 @@ internal sealed class IfNotExists(Operand path, Operand fallback) : Operand
 /// <summary>The function <c>list_append</c>.</summary>
 internal sealed class ListAppend(Operand first, Operand second) : Operand
 {
+    // No stored value is more than four times its size.
+    private const int MaxStoredBytes = 4 * Item.MaxSize;
+
     public override AttributeType? KnownType => AttributeType.L;
 
     public override IEnumerable<DocumentPath> Paths => first.Paths.Concat(second.Paths);
 
     public static AttributeValue Concat(AttributeValue head, AttributeValue tail)
     {
-        var list = new AttributeValue(AttributeType.L, (byte[])[.. head.Bytes.Span, .. tail.Bytes.Span]);
-
-        // Without this check, nested calls could build a list of hundreds of times the size of an item.
-        return list.Size <= Item.MaxSize ? list : throw Update.TooLarge();
+        // Without this check, nested calls could build a list of hundreds of times the size of an item. The exact size
+        // takes a pass over the elements, so the update checks it only once.
+        if (head.Bytes.Length + tail.Bytes.Length > MaxStoredBytes) throw Update.TooLarge();
+        return new AttributeValue(AttributeType.L, (byte[])[.. head.Bytes.Span, .. tail.Bytes.Span]);
     }
 
     public override AttributeValue? Evaluate(Item item) =>

@@ -9,10 +9,10 @@ internal sealed class Placeholders
     public const string ValuesParameter = "ExpressionAttributeValues";
 
     private const int MaxKeyLength = 255;
-    private const int MaxTotalBytes = 2 * 1024 * 1024;
+    private const int MaxTotalBytes = ValueReader.MaxOperandBytes;
 
     private readonly Dictionary<string, byte[]> _names = [];
-    private readonly Dictionary<string, AttributeValue> _values = [];
+    private readonly Dictionary<string, Constant> _values = [];
     private readonly HashSet<string> _used = [];
     private int _totalBytes;
 
@@ -28,11 +28,12 @@ internal sealed class Placeholders
             _names[key] = name;
         }
 
+        var reader = ValueReader.ForOperands(ValuesParameter);
         foreach (var (key, json) in Entries(values, ValuesParameter, TokenKind.Value))
         {
-            var value = ReadValue(key, json);
+            var value = ReadValue(reader, key, json);
             Count(ValuesParameter, key.Length + value.Size);
-            _values[key] = value;
+            _values[key] = new Constant(value);
         }
     }
 
@@ -44,10 +45,10 @@ internal sealed class Placeholders
     }
 
     /// <summary>Returns the value for a placeholder such as <c>:v</c>, or null if it is not defined.</summary>
-    public AttributeValue? UseValue(string key)
+    public Constant? UseValue(string key)
     {
         _used.Add(key);
-        return _values.TryGetValue(key, out var value) ? value : null;
+        return _values.GetValueOrDefault(key);
     }
 
     /// <summary>Rejects placeholders that no expression has used.</summary>
@@ -78,13 +79,13 @@ internal sealed class Placeholders
         return entries.Count > 0 ? entries : throw ApiException.Validation($"{parameter} must not be empty");
     }
 
-    private static AttributeValue ReadValue(string key, JsonElement json)
+    private static AttributeValue ReadValue(ValueReader reader, string key, JsonElement json)
     {
         try
         {
-            return AttributeValue.Read(json);
+            return reader.Read(json);
         }
-        catch (ApiException error) when (error.Code == "ValidationException")
+        catch (ApiException error) when (error.Code == "ValidationException" && !reader.IsExhausted)
         {
             throw InvalidValue(ValuesParameter, error.Message, key);
         }

@@ -43,6 +43,12 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
         }
     }
 
+    /// <summary>Returns the top-level attributes that the update sets to an empty value from the request.</summary>
+    public Item EmptyAssignments() => Item.Of(
+        from action in actions
+        where action is { Kind: UpdateKind.Set, Path.Steps.Length: 1, Operand: Constant { Value.Bytes.IsEmpty: true } }
+        select KeyValuePair.Create(action.Path.Attribute, ((Constant)action.Operand!).Value));
+
     /// <summary>Returns the updated item. Every operand and list index refers to the old item.</summary>
     /// <param name="old">The stored item, or its key if there is none.</param>
     /// <exception cref="ApiException">The update does not fit the item, or the result exceeds a limit.</exception>
@@ -77,9 +83,9 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
     };
 
     // A set cannot be empty, so deleting its last element removes it.
-    private static AttributeValue? Delete(AttributeValue current, AttributeValue operand)
+    private static AttributeValue? Delete(AttributeValue current, AttributeValue operand, ValueIndex operandIndex)
     {
-        var remaining = current.Elements.Except(operand.Elements).ToList();
+        var remaining = current.Elements.Where(element => !operandIndex.Contains(operand, element)).ToList();
         return remaining.Count == 0 ? null : AttributeValue.SetOf(current.Type, remaining);
     }
 
@@ -91,6 +97,8 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
         if (action.Path.Evaluate(old) is not { } current) return action.Kind == UpdateKind.Add ? operand : null;
         if (current.Type != operand.Type)
             throw isLegacy ? ApiException.Validation("Type mismatch for attribute to update") : IncorrectType();
-        return action.Kind == UpdateKind.Add ? Add(current, operand) : Delete(current, operand);
+        return action.Kind == UpdateKind.Add
+            ? Add(current, operand)
+            : Delete(current, operand, action.Operand.IndexFor(old));
     }
 }

@@ -35,10 +35,12 @@ internal static class Cancellation
         WriteDetails = writer => WriteReasons(writer, errors),
     };
 
-    private static string? ReasonOf(ApiException? error) => error?.Code switch
+    /// <summary>Returns the reason code of an error, or null if the error does not cancel a transaction.</summary>
+    public static string? ReasonOf(ApiException? error) => error?.Code switch
     {
         null => "None",
         "ConditionalCheckFailedException" => "ConditionalCheckFailed",
+        "DuplicateItemException" => "DuplicateItem",
         "TransactionConflictException" => "TransactionConflict",
         "ValidationException" => "ValidationError",
         _ => null,
@@ -51,7 +53,7 @@ internal static class Cancellation
         {
             writer.WriteStartObject();
             writer.WriteString("Code", ReasonOf(error));
-            if (error is not null) writer.WriteString("Message", error.Message);
+            if (error is not null) writer.WriteString("Message", ResponseBody.Shorten(error.Message));
             error?.WriteDetails?.Invoke(writer);
             writer.WriteEndObject();
         }

@@ -40,7 +40,7 @@ internal static class ItemOperations
         request.ThrowIfInvalid();
         if (kind != WriteKind.Update && returned is not (null or "NONE" or "ALL_OLD"))
             throw ApiException.Validation("ReturnValues can only be ALL_OLD or NONE");
-        var parameters = WriteParameters.Read(request, kind, allowsLegacy: true);
+        var parameters = WriteParameters.Read(request, kind, allowsLegacy: true) with { Deadline = call.Deadline };
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
         var write = parameters.On(table);
@@ -56,7 +56,8 @@ internal static class ItemOperations
         await metrics.Write(call, write).ConfigureAwait(false);
     }
 
-    private static Item? ReturnedAttributes(string? returned, ItemChange change, Update? update) => returned switch
+    /// <summary>Returns the attributes that a value of <c>ReturnValues</c> selects, or null.</summary>
+    public static Item? ReturnedAttributes(string? returned, ItemChange change, Update? update) => returned switch
     {
         "ALL_OLD" => change.Old,
         "ALL_NEW" => change.New,

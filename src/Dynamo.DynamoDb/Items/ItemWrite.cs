@@ -14,12 +14,18 @@ internal enum WriteKind
 /// <param name="Attributes">The whole item for a put, otherwise its key.</param>
 internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
 {
-    public Condition? Condition { get; private init; }
+    public Condition? Condition { get; init; }
 
-    public Update? Update { get; private init; }
+    public Update? Update { get; init; }
 
     /// <summary>Whether the error for a failed condition includes the item.</summary>
-    public bool ReturnsItemOnFailure { get; private init; }
+    public bool ReturnsItemOnFailure { get; init; }
+
+    /// <summary>Whether a failed condition is reported as a duplicate key, as for an INSERT statement.</summary>
+    public bool IsInsert { get; init; }
+
+    /// <summary>The time at which the evaluation of the condition and the update is abandoned.</summary>
+    public Deadline Deadline { get; init; }
 
     /// <summary>Records the constraint violations of the members that all writes have.</summary>
     public static void CheckConstraints(RequestReader request, WriteKind kind)
@@ -50,7 +56,7 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
         var attributes = Item.Read(request.RequiredMap(MemberOf(kind)));
         return kind != WriteKind.Put || attributes.Size <= Item.MaxSize
             ? new WriteParameters(kind, attributes)
-            : throw ApiException.Validation("Item size has exceeded the maximum allowed size");
+            : throw ApiException.Validation(Item.TooLargeMessage);
     }
 
     /// <summary>Validates the write against a table's keys and indexes.</summary>
@@ -60,6 +66,21 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
         if (Kind == WriteKind.Put) IndexTerms.Validate(table, Attributes);
         Update?.CheckKeysUntouched(table.Keys);
         return new ItemWrite(this, table, key);
+    }
+
+    /// <summary>Throws if the request has an empty value for a key attribute of the table or of an index.</summary>
+    /// <remarks>This makes a whole transaction invalid, whereas the other errors of a key cancel it.</remarks>
+    public void RejectEmptyKeys(TableDefinition table)
+    {
+        table.RejectEmptyKey(Attributes);
+        if (table.Indexes.IsEmpty) return;
+        if (Kind == WriteKind.Put) IndexTerms.Validate(table, EmptyKeysOf(Attributes));
+        if (Update is not null) IndexTerms.ValidateUpdate(table, null, EmptyKeysOf(Update.EmptyAssignments()));
+
+        Item EmptyKeysOf(Item item) => item.Only(
+            from key in table.Indexes.SelectMany(static index => index.Keys)
+            where item[key.Name] is { Bytes.IsEmpty: true } value && value.Type == key.Type
+            select key.Name);
     }
 
     private static string MemberOf(WriteKind kind) => kind == WriteKind.Put ? "Item" : "Key";
@@ -82,7 +103,7 @@ internal sealed record ItemWrite(WriteParameters Parameters, TableDefinition Tab
     /// <exception cref="ApiException">The condition is false, or the update cannot be applied to this item.</exception>
     public ItemChange Evaluate(Item? old)
     {
-        if (Parameters.Condition?.Matches(old) == false) throw ConditionFailure(old);
+        if (Parameters.Condition?.Matches(old, Parameters.Deadline) == false) throw ConditionFailure(old);
         return new ItemChange(Table, old, Parameters.Kind switch
         {
             WriteKind.Put => Parameters.Attributes,
@@ -96,14 +117,20 @@ internal sealed record ItemWrite(WriteParameters Parameters, TableDefinition Tab
     {
         if (Parameters.Update is not { } update) return old ?? Parameters.Attributes;
         if (old is null && !update.CreatesItem) return null;
+        Parameters.Deadline.Check();
         var updated = update.Apply(old ?? Parameters.Attributes);
         IndexTerms.ValidateUpdate(Table, old, updated);
         return updated;
     }
 
-    private ApiException ConditionFailure(Item? old) => Parameters.ReturnsItemOnFailure && old is not null
-        ? ApiException.ConditionalCheckFailed(writer => writer.WriteItem("Item", old))
-        : ApiException.ConditionalCheckFailed();
+    private ApiException ConditionFailure(Item? old)
+    {
+        if (Parameters.IsInsert)
+            return new ApiException("DuplicateItemException", "Duplicate primary key exists in table");
+        return Parameters.ReturnsItemOnFailure && old is not null
+            ? ApiException.ConditionalCheckFailed(writer => writer.WriteItem("Item", old))
+            : ApiException.ConditionalCheckFailed();
+    }
 }
 
 /// <summary>The effect of a write.</summary>

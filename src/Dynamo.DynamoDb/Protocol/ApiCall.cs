@@ -35,6 +35,8 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
     /// <summary>Whether the call's deadline has passed. Every retry loop must stop then.</summary>
     public bool IsExpired => Time.GetElapsedTime(_startedAt) >= service.RequestTimeout;
 
+    public Deadline Deadline => new(Time, _startedAt, service.RequestTimeout);
+
     /// <summary>Whether half of the call's time is up, after which a long page ends early.</summary>
     public bool IsLate => Remaining < service.RequestTimeout / 2;
 

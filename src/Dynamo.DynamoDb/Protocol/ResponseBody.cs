@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>The JSON object of a response. It is buffered, because its checksum is sent in a header.</summary>
 internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
 {
-    private const int InitialBytes = 4096;
+    private const int InitialBytes = 4096, MaxMessageLength = 8192;
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialBytes);
     private int _length;
 
@@ -19,6 +19,17 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
     /// <summary>The writer, positioned inside the object.</summary>
     public Utf8JsonWriter Json { get; }
 
+    /// <summary>Leaves out the middle of a long error message, which repeats a large part of the request.</summary>
+    public static string Shorten(string message)
+    {
+        if (message.Length <= MaxMessageLength) return message;
+        var headEnd = MaxMessageLength / 2;
+        var tailStart = message.Length - headEnd;
+        if (char.IsLowSurrogate(message[headEnd])) headEnd--;
+        if (char.IsLowSurrogate(message[tailStart])) tailStart++;
+        return $"{message[..headEnd]}...{message[tailStart..]}";
+    }
+
     /// <summary>Replaces whatever has been written with an error.</summary>
     public void WriteError(ApiException error)
     {
@@ -29,7 +40,7 @@ internal sealed class ResponseBody : IBufferWriter<byte>, IDisposable
         // The API's model capitalizes the member in a few errors, and some SDKs read only that spelling.
         var isCapitalized = error.Code is "SerializationException" or "TransactionCanceledException"
             or "TransactionInProgressException" or "IdempotentParameterMismatchException";
-        Json.WriteString(isCapitalized ? "Message" : "message", error.Message);
+        Json.WriteString(isCapitalized ? "Message" : "message", Shorten(error.Message));
         error.WriteDetails?.Invoke(Json);
     }
 

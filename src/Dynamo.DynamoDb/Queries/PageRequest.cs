@@ -38,18 +38,11 @@ internal sealed class PageRequest
         var selection = new Selection(
             _select, expressions.Projection, _index is not null, kinds == ExpressionKinds.KeyCondition);
 
-        var target = await FindTarget().ConfigureAwait(false);
+        var target = await ReadTarget.Find(_call.Catalog, _table, _index).ConfigureAwait(false);
         if (IsConsistent && target.Index is { IsLocal: false })
             throw ApiException.Validation("Consistent reads are not supported on global secondary indexes");
         selection.CheckAvailableIn(target);
         if (start is not null) target.CheckStartingKey(start);
         return new PageReader(_call, this, target, selection, expressions, start);
-    }
-
-    private async ValueTask<ReadTarget> FindTarget()
-    {
-        if (_index is null) return new ReadTarget(await _call.Catalog.Get(_table).ConfigureAwait(false), null);
-        var (table, index) = await _call.Catalog.Get(_table, _index).ConfigureAwait(false);
-        return new ReadTarget(table, index);
     }
 }

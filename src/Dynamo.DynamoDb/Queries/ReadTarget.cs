@@ -33,6 +33,26 @@ internal sealed class ReadTarget
     /// <summary>Whether the target has all attributes of its items.</summary>
     public bool ProjectsAll => _projected is null;
 
+    /// <summary>Looks up a table, or one of its indexes if an index name is given.</summary>
+    public static async ValueTask<ReadTarget> Find(Catalog catalog, string tableName, string? indexName)
+    {
+        if (indexName is null) return new ReadTarget(await catalog.Get(tableName).ConfigureAwait(false), null);
+        var (table, index) = await catalog.Get(tableName, indexName).ConfigureAwait(false);
+        return new ReadTarget(table, index);
+    }
+
+    /// <summary>Returns a source for one query or scan of the target.</summary>
+    public IItemSource Open(ApiCall call, bool isConsistent) =>
+        Index is { } index ? new IndexSource(call, Table, index, isConsistent) : new TableSource(call, Table);
+
+    /// <summary>Throws if a filter reads attributes that the target lacks, and would take them as missing.</summary>
+    public void CheckProjects(Condition? filter)
+    {
+        if (ProjectsAll || Unprojected(filter?.Attributes ?? []).ToList() is not [_, ..] names) return;
+        throw ApiException.InvalidParameter($"Secondary index {Index!.Name} does not project one or more filter "
+            + $"attributes: [{string.Join(", ", names)}]");
+    }
+
     /// <summary>Returns the attributes of an item that the target has.</summary>
     public Item Project(Item item) => _projected is null ? item : item.Only(_projected);
 

@@ -39,6 +39,13 @@ internal sealed partial record TableDefinition
     /// <summary>Returns only the key attributes of an item.</summary>
     public Item KeyAttributesOf(Item item) => item.Only(Keys.Select(static key => key.Name));
 
+    /// <summary>Throws if a key attribute of an item has the right type, but is empty.</summary>
+    public void RejectEmptyKey(Item item)
+    {
+        foreach (var key in Keys)
+            if (item[key.Name] is { } value && value.Type == key.Type) _ = NonEmptyBytes(key, value);
+    }
+
     private Key KeyOf(AttributeValue partition, AttributeValue? sort)
     {
         var partitionBytes = NonEmptyBytes(PartitionKey, partition);

@@ -93,10 +93,6 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
     public static int Compare(AttributeValue left, AttributeValue right) =>
         left.Bytes.Span.SequenceCompareTo(right.Bytes.Span);
 
-    /// <summary>Reads and validates a value such as <c>{"S":"text"}</c>.</summary>
-    /// <exception cref="ApiException">The value is invalid.</exception>
-    public static AttributeValue Read(JsonElement json) => ValueReader.ReadValue(json, level: 1);
-
     public void Write(Utf8JsonWriter writer) => ValueWriter.WriteValue(writer, this);
 
     public string AsString() => Encoding.UTF8.GetString(bytes.Span);

@@ -9,6 +9,8 @@ internal sealed class Item : IEquatable<Item>
     /// <summary>The largest <see cref="Size"/> of a stored item, in bytes.</summary>
     public const int MaxSize = 400 * 1024;
 
+    public const string TooLargeMessage = "Item size has exceeded the maximum allowed size";
+
     private const int MaxStackNameBytes = 256;
 
     private int _size = -1;
@@ -23,6 +25,9 @@ internal sealed class Item : IEquatable<Item>
 
     /// <summary>Gets the stored form, which has no version and does not record its own length.</summary>
     public ReadOnlyMemory<byte> Bytes => Map.Bytes;
+
+    /// <summary>Gets the index for lookups in the item and its nested values.</summary>
+    public ValueIndex Index => field ??= new ValueIndex();
 
     public bool IsEmpty => Bytes.IsEmpty;
 
@@ -50,14 +55,14 @@ internal sealed class Item : IEquatable<Item>
         {
             Span<byte> utf8 = stackalloc byte[MaxStackNameBytes];
             return Encoding.UTF8.TryGetBytes(name, utf8, out var length)
-                ? Map.Member(utf8[..length])
-                : Map.Member(Encoding.UTF8.GetBytes(name));
+                ? Index.Member(Map, utf8[..length])
+                : Index.Member(Map, Encoding.UTF8.GetBytes(name));
         }
     }
 
-    /// <summary>Reads and validates a JSON map of attributes. The caller checks <see cref="MaxSize"/>.</summary>
-    /// <exception cref="ApiException">A name or value is invalid.</exception>
-    public static Item Read(JsonElement json) => new(ValueReader.ReadMap(json, level: 0));
+    /// <summary>Reads and validates a JSON map of attributes. The caller checks its exact size.</summary>
+    /// <exception cref="ApiException">A name or value is invalid, or the item is clearly too large.</exception>
+    public static Item Read(JsonElement json) => new(new ValueReader(MaxSize, TooLargeMessage).ReadMap(json, level: 0));
 
     /// <summary>Wraps stored bytes without copying or checking them.</summary>
     /// <remarks>If their structure is corrupt, other members throw <see cref="InvalidDataException"/>.</remarks>
@@ -78,7 +83,7 @@ internal sealed class Item : IEquatable<Item>
         foreach (var name in names)
         {
             var utf8 = Encoding.UTF8.GetBytes(name);
-            if (Map.Member(utf8) is { } value) entries.Add(new MapEntry(utf8, value));
+            if (Index.Member(Map, utf8) is { } value) entries.Add(new MapEntry(utf8, value));
         }
 
         return new Item(AttributeValue.MapOf(entries));

@@ -33,6 +33,33 @@ internal static class ValueEncoding
         return encoded;
     }
 
+    /// <summary>Returns the offset of each entry of a map, or of each element of a list or set.</summary>
+    public static int[] OffsetsIn(AttributeValue value)
+    {
+        List<int> offsets = [];
+        for (var rest = value.Bytes; !rest.IsEmpty;)
+        {
+            offsets.Add(value.Bytes.Length - rest.Length);
+            if (value.Type == AttributeType.M) ReadPrefixed(ref rest);
+            ReadElement(ref rest);
+        }
+
+        return [.. offsets];
+    }
+
+    public static AttributeValue ElementAt(ReadOnlyMemory<byte> encoded, int offset)
+    {
+        var rest = encoded[offset..];
+        return ReadElement(ref rest);
+    }
+
+    public static MapEntry EntryAt(ReadOnlyMemory<byte> encoded, int offset)
+    {
+        var rest = encoded[offset..];
+        var name = ReadPrefixed(ref rest);
+        return new MapEntry(name, ReadElement(ref rest));
+    }
+
     public static InvalidDataException Corrupt() => new("A stored attribute value is corrupt.");
 
     private static int PrefixedLength(ReadOnlyMemory<byte> bytes) =>

@@ -3,12 +3,31 @@ using System.Text.Json;
 namespace Dynamo.DynamoDb;
 
 /// <summary>Converts attribute values from JSON, with DynamoDB's validation and messages.</summary>
-internal static class ValueReader
+/// <remarks>
+/// It counts a lower bound of the size of all that it reads, and stops at a limit, so that oversized input is not
+/// parsed and sorted only to be rejected.
+/// </remarks>
+/// <param name="maxSize">The limit, in bytes as DynamoDB counts them.</param>
+/// <param name="tooLargeMessage">The error message for exceeding it.</param>
+internal sealed class ValueReader(int maxSize, string tooLargeMessage)
 {
+    /// <summary>The limit on the total size of the values in a request's expressions.</summary>
+    public const int MaxOperandBytes = 2 * 1024 * 1024;
+
     private const int MaxNameBytes = 65_535;
 
-    /// <summary>Reads a value at a nesting level, which is 1 for a top-level attribute.</summary>
-    public static AttributeValue ReadValue(JsonElement json, int level)
+    private int _remaining = maxSize;
+
+    /// <summary>Gets whether the limit has been exceeded.</summary>
+    public bool IsExhausted => _remaining < 0;
+
+    /// <summary>Creates the reader for all values of a request parameter that holds operands.</summary>
+    public static ValueReader ForOperands(string parameter) => new(MaxOperandBytes, $"{parameter} exceeds max size");
+
+    /// <summary>Reads the value of a top-level attribute or an operand.</summary>
+    public AttributeValue Read(JsonElement json) => ReadValue(json, level: 1);
+
+    private AttributeValue ReadValue(JsonElement json, int level)
     {
         if (level > AttributeValue.MaxLevels) throw TooDeep();
         if (json.ValueKind == JsonValueKind.Null) throw NoType();
@@ -19,6 +38,7 @@ internal static class ValueReader
             if (member.Value.ValueKind == JsonValueKind.Null) continue;
             if (AttributeTypes.Named(JsonInput.Utf8Name(member)) is not { } type) continue;
             var contents = ReadContents(type, member.Value, level);
+            if (type.IsOrdered()) Count(contents.Size);
             if (value is not null)
             {
                 throw ApiException.Validation("Supplied AttributeValue has more than one datatypes set, "
@@ -32,14 +52,16 @@ internal static class ValueReader
     }
 
     /// <summary>Reads the members of a map at a nesting level, which is 0 for an item.</summary>
-    public static AttributeValue ReadMap(JsonElement json, int level)
+    public AttributeValue ReadMap(JsonElement json, int level)
     {
         var members = JsonInput.Members(json);
+        Count(json.GetPropertyCount());
         var entries = new List<MapEntry>(json.GetPropertyCount());
         foreach (var member in members)
         {
             var name = JsonInput.Utf8Name(member);
             CheckName(name.Length);
+            Count(name.Length - 1);
             entries.Add(new MapEntry(name.ToArray(), ReadValue(member.Value, level + 1)));
         }
 
@@ -58,7 +80,7 @@ internal static class ValueReader
         "Nesting Levels have exceeded supported limits: "
         + "Attributes in the item have nested levels beyond supported limit");
 
-    private static AttributeValue ReadContents(AttributeType type, JsonElement json, int level) => type switch
+    private AttributeValue ReadContents(AttributeType type, JsonElement json, int level) => type switch
     {
         AttributeType.S => new AttributeValue(type, JsonInput.Utf8Text(json).ToArray()),
         AttributeType.N => AttributeValue.Of(Number.Parse(JsonInput.Utf8Text(json))),
@@ -72,19 +94,28 @@ internal static class ValueReader
         _ => ReadSet(type, json),
     };
 
-    private static AttributeValue ReadList(JsonElement json, int level)
+    private AttributeValue ReadList(JsonElement json, int level)
     {
         var elements = new List<AttributeValue>();
+        Count(LengthOf(json));
         foreach (var element in JsonInput.Elements(json)) elements.Add(ReadValue(element, level + 1));
         return AttributeValue.ListOf(elements);
     }
 
-    private static AttributeValue ReadSet(AttributeType type, JsonElement json)
+    private AttributeValue ReadSet(AttributeType type, JsonElement json)
     {
         var elementType = type.ElementType()!.Value;
         var elements = new List<AttributeValue>();
-        foreach (var element in JsonInput.Elements(json)) elements.Add(ReadContents(elementType, element, level: 1));
-        if (elements.Count == 0) throw EmptySet(type);
+        if (LengthOf(json) == 0) throw EmptySet(type);
+
+        // All elements but one have at least a byte, so too long a set is rejected without reading any.
+        if (LengthOf(json) - 1 > _remaining) Count(LengthOf(json));
+        foreach (var element in JsonInput.Elements(json))
+        {
+            elements.Add(ReadContents(elementType, element, level: 1));
+            Count(elements[^1].Size);
+        }
+
         var set = AttributeValue.SetOf(type, elements);
         for (var i = 1; i < elements.Count; i++)
         {
@@ -93,6 +124,14 @@ internal static class ValueReader
 
         return set;
     }
+
+    private void Count(int bytes)
+    {
+        _remaining -= bytes;
+        if (IsExhausted) throw ApiException.Validation(tooLargeMessage);
+    }
+
+    private static int LengthOf(JsonElement list) => RequestReader.Expect(list, JsonValueKind.Array).GetArrayLength();
 
     private static ApiException NoType() => ApiException.Validation(
         "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes");

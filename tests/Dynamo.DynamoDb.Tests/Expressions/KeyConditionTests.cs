@@ -8,6 +8,8 @@ public sealed class KeyConditionTests
     private const string Missed = "Query condition missed key schema element: ";
     private const string Unsupported = "Query key condition not supported";
     private const string InvalidOperator = "Invalid operator used in KeyConditionExpression: ";
+    private const string Gap = "RANGE key attributes r must have equality conditions specified in the query "
+        + "because a condition is present on key attribute s";
 
     private static readonly KeyAttribute[] Partition = [new("p", AttributeType.N), new("q", AttributeType.N)];
     private static readonly KeyAttribute[] Sort = [new("r", AttributeType.S), new("s", AttributeType.S)];
@@ -40,8 +42,8 @@ public sealed class KeyConditionTests
     [Theory]
     [InlineData("p = :1", Missed + "q")]
     [InlineData("p = :1 AND q > :1", Unsupported)]
-    [InlineData("p = :1 AND q = :1 AND s = :a", Missed + "r")]
-    [InlineData("p = :1 AND q = :1 AND r > :a AND s = :a", Unsupported)]
+    [InlineData("p = :1 AND q = :1 AND s = :a", Gap)]
+    [InlineData("p = :1 AND q = :1 AND r > :a AND s = :a", Gap)]
     public void A_multi_attribute_key_needs_equalities_before_its_last_condition(string expression, string message) =>
         Assert.Equal(message, Rejection(() => Resolve(expression, Partition, Sort)));
 

@@ -126,7 +126,8 @@ public class QueryTests : SharedClusterTest
         }
 
         request.FilterExpression = "attribute_exists(payload)";
-        Assert.Empty((await Db.QueryAsync(request)).Items);
+        var error = await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Db.QueryAsync(request));
+        Assert.Contains("does not project one or more filter attributes: [payload]", error.Message);
         request.IndexName = "local";
         request.Select = Select.ALL_ATTRIBUTES;
         request.ReturnConsumedCapacity = ReturnConsumedCapacity.INDEXES;

@@ -12,7 +12,7 @@ internal static class Literals
     public static JsonElement Json(string text) =>
         JsonElement.Parse(text.Replace('\'', '"'), new JsonDocumentOptions { MaxDepth = 256 });
 
-    public static AttributeValue ValueOf(string text) => AttributeValue.Read(Json(text));
+    public static AttributeValue ValueOf(string text) => ValueReader.ForOperands("Value").Read(Json(text));
 
     public static Item ItemOf(string text) => Item.Read(Json(text));
 

@@ -1,0 +1,68 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A range of the stored bytes of a key attribute.</summary>
+/// <param name="From">The inclusive start.</param>
+/// <param name="To">The exclusive end, or null if there is none.</param>
+internal readonly record struct KeyInterval(byte[] From, byte[]? To)
+{
+    /// <summary>Gets the range of all keys. A key is never empty.</summary>
+    public static KeyInterval All { get; } = new([0], null);
+
+    public bool IsEmpty => !EndsAfter(From);
+
+    /// <summary>Gets whether <see cref="From"/> is the only value.</summary>
+    public bool IsPoint => EndsWith(From);
+
+    /// <summary>Returns the values that satisfy a predicate, given its first and last operand after the key.</summary>
+    public static KeyInterval Of(PredicateKind kind, AttributeValue first, AttributeValue last)
+    {
+        var start = first.Bytes.ToArray();
+        byte[] afterLast = [.. last.Bytes.Span, 0];
+        return kind switch
+        {
+            PredicateKind.Less => new([], start),
+            PredicateKind.LessOrEqual => new([], afterLast),
+            PredicateKind.Greater => new(afterLast, null),
+            PredicateKind.GreaterOrEqual => new(start, null),
+            PredicateKind.BeginsWith => new(start, KeyBytes.PrefixEnd(start)),
+            _ => new(start, afterLast),
+        };
+    }
+
+    /// <summary>Returns sorted, disjoint intervals. Those that only touch stay apart, so points stay points.</summary>
+    public static List<KeyInterval> Union(List<KeyInterval> intervals)
+    {
+        intervals.Sort(static (left, right) => left.From.AsSpan().SequenceCompareTo(right.From));
+        List<KeyInterval> union = [];
+        foreach (var next in intervals)
+        {
+            if (union is not [.., var last] || !last.EndsAfter(next.From)) union.Add(next);
+            else if (last.EndsBefore(next)) union[^1] = last with { To = next.To };
+        }
+
+        return union;
+    }
+
+    /// <summary>Returns the non-empty intersections of two lists of sorted, disjoint intervals.</summary>
+    public static List<KeyInterval> Intersect(List<KeyInterval> left, List<KeyInterval> right)
+    {
+        List<KeyInterval> common = [];
+        for (int i = 0, j = 0; i < left.Count && j < right.Count;)
+        {
+            var from = left[i].From.AsSpan().SequenceCompareTo(right[j].From) > 0 ? left[i].From : right[j].From;
+            var firstToEnd = left[i].EndsBefore(right[j]) ? left[i++] : right[j++];
+            if (firstToEnd with { From = from } is { IsEmpty: false } overlap) common.Add(overlap);
+        }
+
+        return common;
+    }
+
+    public bool Contains(ReadOnlySpan<byte> value) => value.SequenceCompareTo(From) >= 0 && EndsAfter(value);
+
+    /// <summary>Returns whether a value is the greatest of the interval.</summary>
+    public bool EndsWith(ReadOnlySpan<byte> value) => To is [.., 0] && value.SequenceEqual(To.AsSpan(..^1));
+
+    private bool EndsAfter(ReadOnlySpan<byte> value) => To is null || value.SequenceCompareTo(To) < 0;
+
+    private bool EndsBefore(KeyInterval other) => To is not null && other.EndsAfter(To);
+}
