@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace Dynamo.DynamoDb;
@@ -83,16 +84,26 @@ internal sealed partial class RequestReader
     {
         if (Element(name, JsonValueKind.Number) is not { } element) return null;
         // Like DynamoDB, this drops a fraction.
-        var number = element.TryGetInt64(out var whole) ? whole : (long)element.GetDouble();
+        return CheckRange(name, element.TryGetInt64(out var whole) ? whole : (long)element.GetDouble(), min, max);
+    }
+
+    /// <summary>Returns a number of capacity units, which web forms send as a string such as <c>"3"</c>.</summary>
+    public long? Capacity(string name, long min) =>
+        Element(name) is { ValueKind: JsonValueKind.String } text
+        && long.TryParse(text.GetString(), CultureInfo.InvariantCulture, out var number)
+            ? CheckRange(name, number, min, long.MaxValue)
+            : Long(name, min);
+
+    public long RequiredCapacity(string name, long min) => Capacity(name, min) ?? Missing(name, 0L);
+
+    private long CheckRange(string name, long number, long min, long max)
+    {
         if (number < min)
             AddViolation(PathOf(name), $"{number}", $"Member must have value greater than or equal to {min}");
         if (number > max)
             AddViolation(PathOf(name), $"{number}", $"Member must have value less than or equal to {max}");
         return number;
     }
-
-    public long RequiredLong(string name, long min = long.MinValue, long max = long.MaxValue) =>
-        Long(name, min, max) ?? Missing(name, 0L);
 
     /// <summary>Returns the reader of a nested object.</summary>
     public RequestReader? Structure(string name) => Element(name) is { } value ? Nested(value, PathOf(name)) : null;

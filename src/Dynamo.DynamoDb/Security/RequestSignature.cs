@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Net.Http.Headers;
 
 namespace Dynamo.DynamoDb;
 
@@ -10,7 +11,7 @@ namespace Dynamo.DynamoDb;
 /// <param name="KeyId">The access key ID.</param>
 /// <param name="Scope">The credential scope, <c>DATE/REGION/dynamodb/aws4_request</c>. Any region is accepted.</param>
 /// <param name="SignedHeaders">The names of the signed headers, separated by semicolons.</param>
-/// <param name="Timestamp">The value of <c>X-Amz-Date</c>.</param>
+/// <param name="Timestamp">The time in <c>X-Amz-Date</c>, or else in <c>Date</c>.</param>
 /// <param name="Value">The signature.</param>
 internal sealed record RequestSignature(
     string KeyId, string Scope, string SignedHeaders, string Timestamp, byte[] Value)
@@ -39,7 +40,7 @@ internal sealed record RequestSignature(
         if (service != "dynamodb") throw Invalid("Credential should be scoped to correct service: 'dynamodb'.");
         var signedHeaders = Parameter(header, "SignedHeaders");
         CheckSignedHeaders(signedHeaders, headers);
-        var timestamp = headers["X-Amz-Date"].ToString();
+        var timestamp = TimestampOf(headers);
         CheckTimestamp(timestamp, now);
         if (date != timestamp[..8])
             throw Invalid("Date in Credential scope does not match YYYYMMDD from ISO-8601 version of date from HTTP.");
@@ -104,12 +105,21 @@ internal sealed record RequestSignature(
                 throw Incomplete($"'{name}' must be a 'SignedHeader' in the AWS Authorization.");
     }
 
+    // The string to sign has the ISO 8601 format, even if the header has that of HTTP.
+    private static string TimestampOf(IHeaderDictionary headers)
+    {
+        if (headers.TryGetValue("X-Amz-Date", out var timestamp)) return timestamp.ToString();
+        var date = headers.Date.ToString();
+        return HeaderUtilities.TryParseDate(date, out var at) ? Format(at) : date;
+    }
+
     // SDKs recognise these messages, and correct their clock from the response's Date header.
     private static void CheckTimestamp(string timestamp, DateTimeOffset now)
     {
         if (!DateTimeOffset.TryParseExact(
                 timestamp, TimestampFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at))
-            throw Incomplete("Authorization header requires an 'X-Amz-Date' header in ISO-8601 'basic format'.");
+            throw Incomplete(
+                "Authorization header requires an 'X-Amz-Date' header in ISO-8601 'basic format', or a 'Date' header.");
         if (at < now - MaxSkew)
             throw Invalid($"Signature expired: {timestamp} is now earlier than {Format(now - MaxSkew)} "
                 + $"({Format(now)} - 15 min.)");

@@ -7,7 +7,8 @@ namespace Dynamo.DynamoDb;
 /// <summary>The stored form of a <see cref="TableDefinition"/>: JSON, so that any client can inspect it.</summary>
 /// <remarks>
 /// A node rewrites a definition from the members that it knows. A new member therefore needs a new
-/// <see cref="Format"/>, written only from the protocol level at which every node reads it.
+/// <see cref="Format"/>, written only from the protocol level at which every node reads it, unless losing it is
+/// harmless, as with <c>on_demand_at</c>.
 /// </remarks>
 internal static class TableCodec
 {
@@ -61,6 +62,7 @@ internal static class TableCodec
         foreach (var (key, value) in table.Tags) json.WriteString(key, value);
         json.WriteEndObject();
         json.WriteBoolean("on_demand", table.Settings.IsOnDemand);
+        if (table.Settings.OnDemandAt is { } onDemandAt) json.WriteString("on_demand_at", onDemandAt);
         json.WriteString("table_class", table.Settings.TableClass);
         json.WriteString("kms_key", table.Settings.KmsKey);
         Write(json, table.Settings.Throughput);
@@ -87,6 +89,7 @@ internal static class TableCodec
             Settings = new TableSettings
             {
                 IsOnDemand = json.GetProperty("on_demand").GetBoolean(),
+                OnDemandAt = json.TryGetProperty("on_demand_at", out var at) ? at.GetDateTimeOffset() : null,
                 TableClass = json.GetProperty("table_class").GetString(),
                 KmsKey = json.GetProperty("kms_key").GetString(),
                 Throughput = ReadThroughput(json),

@@ -59,6 +59,12 @@ internal static class TableCreation
 /// <remarks>Ignoring them would leave an application without the events, replicas or rules it relies on.</remarks>
 internal static class UnsupportedParameters
 {
+    private static readonly string[] OfGlobalTables =
+    [
+        "ReplicaUpdates", "GlobalTableWitnessUpdates", "GlobalTableSourceArn", "GlobalTableSettingsReplicationMode",
+        "MultiRegionConsistency",
+    ];
+
     /// <summary>Throws the request's constraint violations, or else the error for an unsupported parameter.</summary>
     public static void Check(RequestReader request)
     {
@@ -68,8 +74,12 @@ internal static class UnsupportedParameters
         request.ThrowIfInvalid();
         if (enablesStream) throw Unsupported("StreamSpecification", "streams");
         if (request.String("ResourcePolicy") is { Length: > 0 }) throw Unsupported("ResourcePolicy", "IAM policies");
-        foreach (var name in (string[])["ReplicaUpdates", "GlobalTableWitnessUpdates", "GlobalTableSourceArn"])
+        foreach (var name in OfGlobalTables)
             if (request.Has(name)) throw Unsupported(name, "global tables");
+        if (request.Boolean("DisassociationProtectionEnabled") == true)
+            throw Unsupported("DisassociationProtectionEnabled", "global tables");
+        foreach (var name in (string[])["VectorIndexes", "VectorIndexUpdates"])
+            if (request.List(name)?.GetArrayLength() > 0) throw Unsupported(name, "vector search");
     }
 
     private static ApiException Unsupported(string parameter, string feature) => ApiException.InvalidParameter(

@@ -42,7 +42,11 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
     private void WriteSettings(TableSettings settings)
     {
         WriteThroughput(settings.Throughput, "ACTIVE");
-        WriteSummary("BillingModeSummary", "BillingMode", settings.IsOnDemand ? "PAY_PER_REQUEST" : "PROVISIONED");
+        json.WriteStartObject("BillingModeSummary");
+        json.WriteString("BillingMode", settings.IsOnDemand ? "PAY_PER_REQUEST" : "PROVISIONED");
+        if ((settings.OnDemandAt ?? (settings.IsOnDemand ? table.CreatedAt : null)) is { } onDemandAt)
+            json.WriteNumber("LastUpdateToPayPerRequestDateTime", onDemandAt.ToUnixTimeMilliseconds() / 1000m);
+        json.WriteEndObject();
         if (settings.TableClass is { } tableClass) WriteSummary("TableClassSummary", "TableClass", tableClass);
         if (settings.KmsKey is not { } key) return;
         json.WriteStartObject("SSEDescription");

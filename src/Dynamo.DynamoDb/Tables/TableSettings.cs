@@ -6,6 +6,9 @@ internal sealed record TableSettings
     /// <summary>Whether the billing mode is <c>PAY_PER_REQUEST</c> rather than <c>PROVISIONED</c>.</summary>
     public bool IsOnDemand { get; init; }
 
+    /// <summary>The time at which the table last became on-demand, or null if its mode has never changed.</summary>
+    public DateTimeOffset? OnDemandAt { get; init; }
+
     public Throughput Throughput { get; init; } = new();
 
     /// <summary>The <c>TableClass</c>, or null if none was specified.</summary>
@@ -26,7 +29,7 @@ internal sealed record TableSettings
         if (!isOnDemand && throughput.Provisioned is null)
             throw ApiException.InvalidParameter(
                 "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED");
-        return new TableSettings
+        return this with
         {
             IsOnDemand = isOnDemand,
             Throughput = throughput,
@@ -72,15 +75,16 @@ internal sealed record Throughput(Units? Provisioned = null, Units? Maximum = nu
     public static Throughput Read(RequestReader request) => new(
         request.Structure("ProvisionedThroughput") is { } provisioned
             ? new Units(
-                Write: provisioned.RequiredLong("WriteCapacityUnits", min: 1),
-                Read: provisioned.RequiredLong("ReadCapacityUnits", min: 1))
+                Write: provisioned.RequiredCapacity("WriteCapacityUnits", min: 1),
+                Read: provisioned.RequiredCapacity("ReadCapacityUnits", min: 1))
             : null,
         // A maximum of -1 means none.
         request.Structure("OnDemandThroughput") is { } maximum
-            ? new Units(maximum.Long("MaxReadRequestUnits", min: -1), maximum.Long("MaxWriteRequestUnits", min: -1))
+            ? new Units(
+                maximum.Capacity("MaxReadRequestUnits", min: -1), maximum.Capacity("MaxWriteRequestUnits", min: -1))
             : null,
         request.Structure("WarmThroughput") is { } warm
-            ? new Units(warm.Long("ReadUnitsPerSecond", min: 1), warm.Long("WriteUnitsPerSecond", min: 1))
+            ? new Units(warm.Capacity("ReadUnitsPerSecond", min: 1), warm.Capacity("WriteUnitsPerSecond", min: 1))
             : null);
 
     /// <summary>Returns these settings with requested ones applied, without the other billing mode's.</summary>

@@ -45,6 +45,9 @@ internal sealed class TableUpdate
 
     public string TableName { get; }
 
+    /// <summary>The time of the request.</summary>
+    public DateTimeOffset Now { get; init; }
+
     /// <summary>The name of the index that the request deletes, or null.</summary>
     public string? DeletedIndex => _deleted.FirstOrDefault();
 
@@ -56,7 +59,7 @@ internal sealed class TableUpdate
     {
         var changed = table with
         {
-            Settings = table.Settings.Apply(_settings),
+            Settings = ApplySettings(table),
             IsDeletionProtected = _isDeletionProtected ?? table.IsDeletionProtected,
             SchemaVersion = table.SchemaVersion + (ChangesIndexes ? 1 : 0),
         };
@@ -68,6 +71,14 @@ internal sealed class TableUpdate
         var remaining = table.Indexes.Where(index => index.Name != DeletedIndex);
         changed = changed with { Indexes = [.. remaining.Select(index => Update(index, changed.Settings))] };
         return _created is [var created] ? Add(created, changed) : changed;
+    }
+
+    private TableSettings ApplySettings(TableDefinition table)
+    {
+        var settings = table.Settings.Apply(_settings);
+        return settings.IsOnDemand == table.Settings.IsOnDemand
+            ? settings
+            : settings with { OnDemandAt = settings.IsOnDemand ? Now : settings.OnDemandAt ?? table.CreatedAt };
     }
 
     private void ReadIndexUpdate(RequestReader update)
@@ -106,11 +117,8 @@ internal sealed class TableUpdate
     {
         if (table.FindIndex(index.Name) is not null)
             throw ApiException.Validation("Attempting to create an index which already exists");
-        // An attribute has one type in all key schemas, or no item could have it.
-        foreach (var existing in table.Attributes)
-            if (_definitions.Any(defined => defined.Name == existing.Name && defined.Type != existing.Type))
-                throw ApiException.InvalidParameter(
-                    $"Cannot change the type of the key attribute {existing.Name}, which is {existing.Type}");
-        return index.AddTo(table, [.. _definitions.Union(table.Attributes)], needsBackfill: true);
+        // An attribute has one type in all key schemas, or no item could have it. As in DynamoDB, the stored one wins.
+        var definitions = table.Attributes.UnionBy(_definitions, static attribute => attribute.Name);
+        return index.AddTo(table, [.. definitions], needsBackfill: true);
     }
 }

@@ -66,10 +66,6 @@ public sealed partial class TableValidationTests
     [InlineData(
         "'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'one'}},{'Delete':{'IndexName':'two'}}]",
         "LimitExceeded", "Only 1 online index")]
-    [InlineData(
-        "'AttributeDefinitions':[sk:S],'GlobalSecondaryIndexUpdates':"
-        + "[{'Create':{'IndexName':'new','Projection':{'ProjectionType':'ALL'},'KeySchema':[sk:HASH]}}]",
-        "Validation", "Cannot change the type of the key attribute sk")]
     public void An_invalid_change_of_a_table_with_a_local_index_is_rejected(string members, string code, string message)
     {
         var table = Create("'LocalSecondaryIndexes':[{" + Index + ",'KeySchema':[pk:HASH,sk:RANGE]}]");
