@@ -26,6 +26,21 @@ public sealed class AccessKeySettingTests
     }
 
     [Theory]
+    [InlineData("[orders.v2, \"shop-*\"]")]
+    [InlineData("\"orders.v2, shop-*\"")]
+    public void An_access_key_can_be_limited_to_tables(string tables)
+    {
+        var config = Load(Port, $"{Keys}[{{ id = shop, secret = s3cret, may = read, tables = {tables} }}]");
+
+        Assert.Equal(["orders.v2", "shop-*"], Assert.Single(config.DynamoDbAccessKeys).Tables);
+    }
+
+    [Theory]
+    [InlineData("{ id = shop, secret = s3cret, may = read, tables = [] }", "'tables' must be a list")]
+    [InlineData("{ id = shop, secret = s3cret, may = read, tables = null }", "'tables' must be a list")]
+    [InlineData("{ id = shop, secret = s3cret, may = read, tables { orders = read } }", "'tables' must be a list")]
+    [InlineData("{ id = shop, secret = s3cret, may = read, tables = [\"*-log\"] }", "a prefix followed by '*'")]
+    [InlineData("{ id = shop, secret = s3cret, may = read, table = orders }", "which is not a setting")]
     [InlineData("s3cret", "such as { id = shop, secret = ${SHOP_SECRET}, may = write }")]
     [InlineData("{ secret = s3cret, may = read }", "without an id")]
     [InlineData("{ id = \"a/b\", secret = s3cret, may = read }", "its id must have 1 to 128 letters")]

@@ -8,5 +8,6 @@ public static class Targets
     [
         new WireTarget(), new RecordTarget(), new ContextTarget(), new MetadataTarget(), new QueryTarget(), new PreconditionsTarget(), new JsonTarget(),
         new KeptHeadersTarget(), new ContinuationTarget(), new DynamoDbItemTarget(), new DynamoDbExpressionTarget(),
+        new PartiQLTarget(),
     ];
 }

@@ -11,7 +11,11 @@ namespace Dynamo.Actors;
 public sealed record AccessKeySetting(string Id, string May, string Secret, string File)
 {
     private const string Key = "dynamo.dynamodb.access-keys";
-    private static readonly TokenListSyntax Syntax = new(Key, "id", "secret", "SHOP_SECRET");
+    private static readonly TokenListSyntax Syntax =
+        new(Key, "id", "secret", "SHOP_SECRET") { OtherFields = ["tables"] };
+
+    /// <summary>The table names, or prefixes followed by <c>*</c>, that the permission covers; null for all.</summary>
+    public IReadOnlyList<string>? Tables { get; init; }
 
     /// <summary>Returns the ID and permission, never the secret.</summary>
     public override string ToString() => $"{Id} may {May}";
@@ -33,8 +37,25 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
     {
         foreach (var (id, may, secret, file) in TokenSetting.Read(entry, Syntax, reader, errors))
         {
-            if (AccessKeyId.IsValid(id)) yield return new AccessKeySetting(id, may, secret, file);
-            else errors.Add($"{Key} has the entry \"{id}\"; its id must have {AccessKeyId.Rule}.");
+            var tables = TablesOf(entry);
+            var prefix = $"{Key} has the entry \"{id}\"";
+            if (!AccessKeyId.IsValid(id))
+                errors.Add($"{prefix}; its id must have {AccessKeyId.Rule}.");
+            else if (tables is [])
+                errors.Add($"{prefix}; its field 'tables' must be a list such as [orders, \"shop-*\"].");
+            else if (tables?.FirstOrDefault(static table => !TablePattern.IsValid(table)) is { } invalid)
+                errors.Add($"{prefix} with the table \"{invalid}\", which must be {TablePattern.Rule}.");
+            else
+                yield return new AccessKeySetting(id, may, secret, file) { Tables = tables };
         }
     }
+
+    // A field of any other form is an empty list, and so an error: it must not leave the key unlimited.
+    private static string[]? TablesOf(HoconValue entry) =>
+        !entry.GetObject().Items.TryGetValue("tables", out var tables) ? null : tables.Values switch
+        {
+            [HoconArray list] => [.. list.Select(static table => table.GetString() ?? "")],
+            [HoconLiteral text] and not [HoconNull] => text.Value.Split(',', StringSplitOptions.TrimEntries),
+            _ => [],
+        };
 }

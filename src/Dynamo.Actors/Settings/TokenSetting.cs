@@ -53,7 +53,7 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
         var (name, token, may) = (Field(nameField), Field(tokenField), Field("may").ToLowerInvariant());
         var prefix = $"{key} has the entry \"{name}\"";
         var before = errors.Count;
-        string[] fields = [nameField, tokenField, fileField, "may"];
+        string[] fields = [nameField, tokenField, fileField, "may", .. syntax.OtherFields];
         foreach (var field in group.Keys.Except(fields))
             errors.Add($"{prefix} with {field}, which is not a setting; the valid fields are {string.Join(", ", fields)}.");
         if (name.Length == 0) errors.Add($"{key} has an entry without {(nameField == "id" ? "an" : "a")} {nameField}.");
@@ -109,7 +109,11 @@ public sealed record TokenSetting(string Name, string May, string Token, string 
 }
 
 /// <summary>The setting and field names of a list of tokens or access keys, and a variable for its example.</summary>
-internal sealed record TokenListSyntax(string Key, string NameField, string TokenField, string ExampleVariable);
+internal sealed record TokenListSyntax(string Key, string NameField, string TokenField, string ExampleVariable)
+{
+    /// <summary>Further valid fields, which the caller reads.</summary>
+    public string[] OtherFields { get; init; } = [];
+}
 
 /// <summary>A warning about a token file that was read with the configuration.</summary>
 /// <param name="File">The file's path.</param>

@@ -28,6 +28,16 @@ internal static class TransactionOperations
             RequestExpressions.Read(get.Json, ExpressionKinds.Projection | ExpressionKinds.NoLegacy).Projection);
 
         var tables = await FindTables(call, tableNames).ConfigureAwait(false);
+        await Read(call, tables, keyItems, (i, item) => projections[i]?.Apply(item) ?? item, capacity)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Reads one item of each table atomically, and writes the response with their projections.</summary>
+    public static async Task Read(
+        ApiCall call, List<TableDefinition> tables, List<Item> keyItems, Func<int, Item, Item> project,
+        ConsumedCapacity capacity)
+    {
+        foreach (var (table, key) in tables.Zip(keyItems)) table.RejectEmptyKey(key);
         var keys = Cancellation.ForEach(tables.Count, i => tables[i].KeyOf(keyItems[i]));
         RejectDuplicates(keys);
         var read = new ReadTogetherRequest([.. keys]) { Timeout = call.Remaining, MaxBytes = MaxStoredBytes };
@@ -41,7 +51,8 @@ internal static class TransactionOperations
         {
             capacity.AddRead(tables[i], item?.Size ?? 0, isConsistent: true);
             call.Response.WriteStartObject();
-            if (item is not null) call.Response.WriteItem("Item", projections[i]?.Apply(item) ?? item);
+            if (item is not null && project(i, item) is { IsEmpty: false } shown)
+                call.Response.WriteItem("Item", shown);
             call.Response.WriteEndObject();
         }
 
@@ -53,17 +64,37 @@ internal static class TransactionOperations
     {
         var request = call.Request;
         var actions = ReadActions(request);
+        var tokenName = ReadToken(request);
         var capacity = ConsumedCapacity.Read(call, isTransaction: true);
         var metrics = CollectionMetrics.Read(call);
-        var tokenName = request.String("ClientRequestToken", minLength: 1, MaxTokenLength);
         var bodies = actions.Select(ReadBody).ToList();
         request.ThrowIfInvalid();
-        var tableNames = bodies.ConvertAll(static body => body.Reader.TableName());
-        var parameters = bodies.ConvertAll(static body =>
-            WriteParameters.Read(body.Reader, body.Kind, allowsLegacy: false));
-        RejectLarge(parameters.Select(static write => write.Attributes));
+        var tableNames = bodies.ConvertAll(static body =>
+            body.Reader.TableName(permission: body.Kind == WriteKind.ConditionCheck ? Right.Read : Right.Write));
+        List<WriteParameters> parameters = [];
+        var bytes = 0L;
+        foreach (var (kind, reader) in bodies)
+        {
+            call.Deadline.Check();
+            parameters.Add(WriteParameters.Read(reader, kind, allowsLegacy: false) with { Deadline = call.Deadline });
+            bytes += parameters[^1].Attributes.Size;
+            RejectLarge(bytes);
+        }
 
         var tables = await FindTables(call, tableNames).ConfigureAwait(false);
+        var writes = await Write(call, tables, parameters, tokenName, capacity).ConfigureAwait(false);
+        await metrics.Write(call, writes).ConfigureAwait(false);
+    }
+
+    public static string? ReadToken(RequestReader request) =>
+        request.String("ClientRequestToken", minLength: 1, MaxTokenLength);
+
+    /// <summary>Applies one write to each table atomically, and adds the consumed capacity to the response.</summary>
+    public static async Task<ItemWrite[]> Write(
+        ApiCall call, List<TableDefinition> tables, List<WriteParameters> parameters, string? tokenName,
+        ConsumedCapacity capacity)
+    {
+        foreach (var (table, write) in tables.Zip(parameters)) write.RejectEmptyKeys(table);
         var writes = Cancellation.ForEach(tables.Count, i => parameters[i].On(tables[i]));
         RejectDuplicates([.. writes.Select(static write => write.Key)]);
         var token = tokenName is null ? null : new IdempotencyToken(call, tokenName);
@@ -77,14 +108,16 @@ internal static class TransactionOperations
         }
 
         capacity.WriteListTo(call.Response);
-        await metrics.Write(call, writes).ConfigureAwait(false);
+        return writes;
     }
 
     /// <summary>Throws if items are too large for one transaction.</summary>
-    public static void RejectLarge(IEnumerable<Item?> items)
+    public static void RejectLarge(IEnumerable<Item?> items) =>
+        RejectLarge(items.Sum(static item => (long)(item?.Size ?? 0)));
+
+    private static void RejectLarge(long bytes)
     {
-        if (items.Sum(static item => (long)(item?.Size ?? 0)) > MaxItemBytes)
-            throw ApiException.Validation("Transaction request cannot be larger than 4 MB");
+        if (bytes > MaxItemBytes) throw ApiException.Validation("Transaction request cannot be larger than 4 MB");
     }
 
     // The count is checked before a reader is built for each element of what may be a huge list.

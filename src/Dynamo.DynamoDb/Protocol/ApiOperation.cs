@@ -10,27 +10,31 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
     /// <summary>All supported operations.</summary>
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
-        new("CreateTable", Right.Administer, TableOperations.CreateTable),
-        new("DescribeTable", Right.Read, TableOperations.DescribeTable),
-        new("ListTables", Right.Read, TableOperations.ListTables),
-        new("UpdateTable", Right.Administer, TableOperations.UpdateTable),
-        new("DeleteTable", Right.Administer, TableOperations.DeleteTable),
-        new("TagResource", Right.Administer, TagOperations.TagResource) { HasOutput = false },
-        new("UntagResource", Right.Administer, TagOperations.UntagResource) { HasOutput = false },
-        new("ListTagsOfResource", Right.Read, TagOperations.ListTagsOfResource),
-        new("UpdateTimeToLive", Right.Administer, TimeToLiveOperations.UpdateTimeToLive),
-        new("DescribeTimeToLive", Right.Read, TimeToLiveOperations.DescribeTimeToLive),
-        new("GetItem", Right.Read, ItemOperations.GetItem),
-        new("PutItem", Right.Write, ItemOperations.PutItem),
-        new("UpdateItem", Right.Write, ItemOperations.UpdateItem),
-        new("DeleteItem", Right.Write, ItemOperations.DeleteItem),
-        new("BatchGetItem", Right.Read, BatchOperations.BatchGetItem),
-        new("BatchWriteItem", Right.Write, BatchOperations.BatchWriteItem),
-        new("TransactGetItems", Right.Read, TransactionOperations.TransactGetItems),
-        new("TransactWriteItems", Right.Write, TransactionOperations.TransactWriteItems),
-        new("Query", Right.Read, QueryOperations.Query),
-        new("Scan", Right.Read, QueryOperations.Scan),
-        new("DescribeLimits", Right.Read, DescribeLimits),
+        PerTable("CreateTable", Right.Administer, TableOperations.CreateTable),
+        PerTable("DescribeTable", Right.Read, TableOperations.DescribeTable),
+        PerTable("ListTables", Right.Read, TableOperations.ListTables),
+        PerTable("UpdateTable", Right.Administer, TableOperations.UpdateTable),
+        PerTable("DeleteTable", Right.Administer, TableOperations.DeleteTable),
+        PerTable("TagResource", Right.Administer, TagOperations.TagResource) with { HasOutput = false },
+        PerTable("UntagResource", Right.Administer, TagOperations.UntagResource) with { HasOutput = false },
+        PerTable("ListTagsOfResource", Right.Read, TagOperations.ListTagsOfResource),
+        PerTable("UpdateTimeToLive", Right.Administer, TimeToLiveOperations.UpdateTimeToLive),
+        PerTable("DescribeTimeToLive", Right.Read, TimeToLiveOperations.DescribeTimeToLive),
+        PerTable("GetItem", Right.Read, ItemOperations.GetItem),
+        PerTable("PutItem", Right.Write, ItemOperations.PutItem),
+        PerTable("UpdateItem", Right.Write, ItemOperations.UpdateItem),
+        PerTable("DeleteItem", Right.Write, ItemOperations.DeleteItem),
+        PerTable("BatchGetItem", Right.Read, BatchOperations.BatchGetItem),
+        PerTable("BatchWriteItem", Right.Write, BatchOperations.BatchWriteItem),
+        PerTable("TransactGetItems", Right.Read, TransactionOperations.TransactGetItems),
+        PerTable("TransactWriteItems", Right.Write, TransactionOperations.TransactWriteItems),
+        PerTable("Query", Right.Read, QueryOperations.Query),
+        PerTable("Scan", Right.Read, QueryOperations.Scan),
+        // Each statement demands the permission for what it does.
+        PerTable("ExecuteStatement", Right.Read, StatementOperations.ExecuteStatement),
+        PerTable("BatchExecuteStatement", Right.Read, StatementBatch.BatchExecuteStatement),
+        PerTable("ExecuteTransaction", Right.Read, StatementOperations.ExecuteTransaction),
+        PerTable("DescribeLimits", Right.Read, DescribeLimits),
     ];
 
     private static readonly FrozenDictionary<string, ApiOperation> ByTarget =
@@ -39,6 +43,10 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
     /// <summary>Whether a successful response has a body.</summary>
     /// <remarks>The .NET SDK reads none for an operation without output, so even <c>{}</c> fails its checksum.</remarks>
     public bool HasOutput { get; private init; } = true;
+
+    /// <summary>Whether access keys that are limited to tables may call the operation.</summary>
+    /// <remarks>It must then check with <see cref="Authorization"/> every table that it uses or lists.</remarks>
+    public bool ChecksTables { get; private init; }
 
     /// <summary>Returns the operation that an <c>X-Amz-Target</c> header names, or null.</summary>
     public static ApiOperation? Find(string target) => ByTarget.GetValueOrDefault(target);
@@ -59,11 +67,15 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         return new ApiException("UnknownOperationException", message);
     }
 
+    private static ApiOperation PerTable(string name, Right permission, Func<ApiCall, Task> run) =>
+        new(name, permission, run) { ChecksTables = true };
+
     private static string? FeatureOf(string target, string name)
     {
         bool Mentions(string word) => name.Contains(word, StringComparison.Ordinal);
         if (target.StartsWith("DynamoDBStreams_", StringComparison.Ordinal) || Mentions("Kinesis")) return "streams";
-        if (Mentions("Execute")) return "PartiQL";
+        if (Mentions("Vector")) return "vector search";
+        if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
         if (Mentions("GlobalTable") || Mentions("Replica")) return "global tables";
         if (Mentions("Backup") || Mentions("Restore")) return "DynamoDB's backups; use 'dynamo backup'";
         if (Mentions("Export") || Mentions("Import")) return "exports and imports through S3; use 'dynamo copy'";

@@ -18,28 +18,43 @@ internal sealed partial class RequestReader
     /// <summary>The table that the request has named, for metrics: null for none, and "" for several.</summary>
     public string? OnlyTable { get; private set; }
 
+    /// <summary>The caller's permissions, on the top-level reader. It is null if the node has no access keys.</summary>
+    public Authorization? Authorization { get; init; }
+
     /// <summary>Returns the required table name. The member may also be the table's ARN.</summary>
     /// <remarks>Read it first: like DynamoDB, this throws at once if the name is invalid.</remarks>
-    public string TableName(string name = "TableName")
+    public string TableName(string name = "TableName", Right? permission = null)
     {
-        var table = String(name) is { } text ? TableNameOf(text, PathOf(name)) : Missing(name, "");
+        var table = String(name) is { } text ? TableNameOf(text, PathOf(name), permission) : Missing(name, "");
         ThrowIfInvalid();
         return table;
     }
 
     /// <summary>Checks a table name or ARN, such as a key of <c>RequestItems</c>, and returns the table name.</summary>
-    public string TableNameOf(string nameOrArn, string path)
+    /// <exception cref="ApiException">The caller lacks the permission, by default the operation's, on it.</exception>
+    public string TableNameOf(string nameOrArn, string path, Right? permission = null)
     {
         if (nameOrArn.Length is 0 or > MaxArnLength)
         {
             CheckLength(path, nameOrArn, nameOrArn.Length, 1, MaxArnLength);
-            return nameOrArn;
+            ThrowIfInvalid();
         }
 
         var table = CheckName(path, TableOfArn(nameOrArn) ?? nameOrArn);
-        _root.OnlyTable = _root.OnlyTable is null || _root.OnlyTable == table ? table : "";
+        UseTable(table, permission);
         return table;
     }
+
+    /// <summary>Records that the request names a table, and throws unless the caller has a permission on it.</summary>
+    public void UseTable(string table, Right? permission)
+    {
+        _root.OnlyTable = _root.OnlyTable is null || _root.OnlyTable == table ? table : "";
+        _root.Authorization?.Demand(table, permission);
+    }
+
+    /// <summary>Returns whether a table or index can have a name.</summary>
+    public static bool IsName(string text) =>
+        text.Length is >= MinNameLength and <= MaxNameLength && !text.AsSpan().ContainsAnyExcept(NameCharacters);
 
     /// <summary>Returns the name of an index or table: 3 to 255 letters, digits, '_', '.' or '-'.</summary>
     public string? Name(string name) => String(name) is { } text ? CheckName(PathOf(name), text) : null;

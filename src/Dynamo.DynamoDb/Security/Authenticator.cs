@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>Decides which permission a request has. It is thread-safe.</summary>
+/// <summary>Finds the access keys that have signed a request. It is thread-safe.</summary>
 /// <param name="secrets">The access keys, as tokens named by their IDs.</param>
 /// <param name="options">The server's settings.</param>
 internal sealed class Authenticator(Secrets secrets, HttpOptions options)
@@ -25,26 +25,15 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
             "UnrecognizedClientException", "The security token included in the request is invalid.");
     }
 
-    /// <summary>Returns the highest permission among the secrets that produce a signature.</summary>
+    /// <summary>Returns the access keys whose secret produces a signature.</summary>
     /// <exception cref="ApiException">No secret produces it.</exception>
-    public Right Verify(RequestSignature signature, HttpRequest request, ReadOnlySpan<byte> body)
+    public List<AccessToken> Verify(RequestSignature signature, HttpRequest request, ReadOnlySpan<byte> body)
     {
         var stringToSign = signature.StringToSign(request, body);
-        var permission = Right.None;
-        foreach (var key in Keys[signature.KeyId])
-            if (key.HasSigned(signature, stringToSign) && key.Permission > permission) permission = key.Permission;
-        return permission > Right.None ? permission : throw RequestSignature.Mismatch();
-    }
-
-    /// <summary>Throws unless a permission suffices for an operation.</summary>
-    public static void Authorize(string keyId, Right permission, ApiOperation operation)
-    {
-        if (permission >= operation.Permission) return;
-        throw ApiException.AccessDenied(
-            $"The access key {keyId} is not authorized to perform: dynamodb:{operation.Name}. It has "
-            + $"{NameOf(permission)} permission; this operation requires {NameOf(operation.Permission)} permission.");
-
-        static string NameOf(Right right) => right.ToString().ToLowerInvariant();
+        List<AccessToken> keys = [];
+        foreach (var signer in Keys[signature.KeyId])
+            if (signer.HasSigned(signature, stringToSign)) keys.Add(signer.Key);
+        return keys.Count > 0 ? keys : throw RequestSignature.Mismatch();
     }
 
     private ILookup<string, Signer> Keys
@@ -75,7 +64,7 @@ internal sealed class Authenticator(Secrets secrets, HttpOptions options)
     {
         private volatile Tuple<string, byte[]>? _last;
 
-        public Right Permission => secret.May;
+        public AccessToken Key => secret;
 
         public bool HasSigned(RequestSignature signature, byte[] stringToSign)
         {

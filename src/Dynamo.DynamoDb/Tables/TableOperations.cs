@@ -27,14 +27,14 @@ internal static class TableOperations
         var limit = call.Request.Integer("Limit", 1, MaxListedTables) ?? MaxListedTables;
         call.Request.ThrowIfInvalid();
         // The extra table shows whether there is another page.
-        var tables = await call.Catalog.List(after, limit + 1).ConfigureAwait(false);
+        var tables = await ListReadable(call, after, limit + 1).ConfigureAwait(false);
         call.Response.WriteStrings("TableNames", tables.Take(limit).Select(static table => table.Name));
         if (tables.Count > limit) call.Response.WriteString("LastEvaluatedTableName", tables[limit - 1].Name);
     }
 
     public static async Task UpdateTable(ApiCall call)
     {
-        var request = new TableUpdate(call.Request);
+        var request = new TableUpdate(call.Request) { Now = call.Time.GetUtcNow() };
         IndexDefinition? deleted = null;
         var table = await call.Catalog.Update(request.TableName, current =>
         {
@@ -64,6 +64,21 @@ internal static class TableOperations
     public static string ReadName(RequestReader request) => request.Has("TableName")
         ? request.TableName()
         : throw ApiException.Validation("The parameter 'TableName' is required but was not present in the request");
+
+    // Returns at least the given number of tables, unless fewer exist that the caller may read.
+    private static async Task<IReadOnlyList<TableDefinition>> ListReadable(ApiCall call, string? after, int count)
+    {
+        List<TableDefinition> tables = [];
+        for (var size = count; tables.Count < count; size = MaxListedTables)
+        {
+            var page = await call.Catalog.List(after, size).ConfigureAwait(false);
+            tables.AddRange(page.Where(table => call.Request.Authorization?.Allows(table.Name) != false));
+            if (page.Count < size) break;
+            after = page[^1].Name;
+        }
+
+        return tables;
+    }
 
     // A cluster that has just started may still be agreeing on its protocol level.
     private static async Task CreateType(ApiCall call)

@@ -11,6 +11,9 @@ public sealed record AccessToken(string Name, Right May)
     /// <summary>A file with one token per line and <c>#</c> comments, reloaded on change; "" for none.</summary>
     public string File { get; init; } = "";
 
+    /// <summary>The table patterns of a DynamoDB access key that is held as a token; null for all tables.</summary>
+    internal string[]? Tables { get; init; }
+
     /// <summary>Returns the name and permission level, never the token.</summary>
     public override string ToString() => $"{Name} may {May}";
 

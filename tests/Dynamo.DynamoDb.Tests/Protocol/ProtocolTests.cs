@@ -65,8 +65,8 @@ public sealed class ProtocolTests : SharedClusterTest
     }
 
     [Theory]
-    [InlineData("ExecuteStatement", "PartiQL")]
-    [InlineData("BatchExecuteStatement", "PartiQL")]
+    [InlineData("SearchVectors", "vector search")]
+    [InlineData("PutResourcePolicy", "IAM policies")]
     [InlineData("CreateGlobalTable", "global tables")]
     [InlineData("DescribeContinuousBackups", "dynamo backup")]
     [InlineData("DescribeEndpoints", "endpoint discovery")]
@@ -84,7 +84,7 @@ public sealed class ProtocolTests : SharedClusterTest
     {
         Assert.Equal(40_000, (await Db.DescribeLimitsAsync(new Sdk.DescribeLimitsRequest())).TableMaxReadCapacityUnits);
         var error = await Assert.ThrowsAsync<AmazonDynamoDBException>(
-            () => Db.ExecuteStatementAsync(new Sdk.ExecuteStatementRequest { Statement = "SELECT * FROM orders" }));
+            () => Db.ListGlobalTablesAsync(new Sdk.ListGlobalTablesRequest()));
         Assert.Equal(("UnknownOperationException", HttpStatusCode.BadRequest), (error.ErrorCode, error.StatusCode));
         Assert.NotEmpty(error.RequestId);
     }

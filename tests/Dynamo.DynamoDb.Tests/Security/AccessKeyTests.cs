@@ -109,7 +109,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
                 allowed.Add(operation.Name);
 
         const string Reads = "BatchGetItem DescribeLimits DescribeTable DescribeTimeToLive GetItem ListTables "
-            + "ListTagsOfResource Query Scan TransactGetItems";
+            + "ListTagsOfResource Query Scan TransactGetItems BatchExecuteStatement ExecuteStatement "
+            + "ExecuteTransaction";
         Assert.Equal($"{Reads} {writes}".Trim().Split(' ').Order(), allowed.Order());
     }
 

@@ -1,0 +1,174 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>One get or query of a SELECT.</summary>
+/// <param name="Values">The values of the leading key attributes, which include the whole partition key.</param>
+/// <param name="Next">The range of the next attribute, or null if all of them have a value.</param>
+internal sealed record KeyRead(ImmutableArray<AttributeValue> Values, KeyInterval? Next);
+
+/// <summary>The disjoint gets and queries that cover a WHERE clause, in the order of the result.</summary>
+/// <remarks>
+/// The plan finds the values that the clause allows for the first key attribute, then those of the second for each of
+/// them, and so on. Unlike a disjunctive normal form, this cannot grow exponentially. Any condition that it does not
+/// understand allows all values, which is safe because the whole clause is also the filter.
+/// </remarks>
+internal sealed class ReadPlan
+{
+    /// <summary>The most combinations of values that a statement may name for any leading key attributes.</summary>
+    public const int MaxReads = 1000;
+
+    private readonly Statement _statement;
+    private readonly Deadline _deadline;
+    private readonly ImmutableArray<KeyAttribute> _keys;
+    private readonly int _partitionCount;
+    private readonly int[] _combinations;
+    private readonly List<KeyRead> _reads = [];
+
+    /// <exception cref="ApiException">A key value or the ORDER BY clause does not fit the target.</exception>
+    public ReadPlan(Statement statement, ReadTarget target, Deadline deadline = default)
+    {
+        _statement = statement;
+        _deadline = deadline;
+        _keys = target.PartitionKeys.AddRange(target.SortKeys);
+        _partitionCount = target.PartitionKeys.Length;
+        _combinations = new int[_keys.Length];
+        IsDescending =
+            statement.OrderBy.Any(term => term.IsDescending && PositionOf(term.Attribute) >= _partitionCount);
+        IsScan = !TryAddReads([]);
+        if (IsScan) _reads.Clear();
+        if (!statement.OrderBy.IsEmpty) CheckOrder();
+    }
+
+    /// <summary>Gets whether the clause leaves the partition key open, so that there are no reads but a scan.</summary>
+    public bool IsScan { get; }
+
+    /// <summary>Gets whether the items of a partition key are read in descending order.</summary>
+    public bool IsDescending { get; }
+
+    public IReadOnlyList<KeyRead> Reads => _reads;
+
+    /// <summary>Returns the key attributes for which a read has a value.</summary>
+    public Item KeyOf(KeyRead read) =>
+        Item.Of(read.Values.Select((value, i) => KeyValuePair.Create(_keys[i].Name, value)));
+
+    /// <summary>Returns a read as the key condition of a Query.</summary>
+    public KeySelection SelectionOf(KeyRead read) => new(
+        [.. read.Values.Select((value, i) => new KeyPredicate(_keys[i].Name, PredicateKind.Equal, [value]))],
+        _partitionCount)
+    {
+        Next = read.Next is { } next ? (_keys[read.Values.Length], next) : null,
+    };
+
+    private int PositionOf(string attribute)
+    {
+        var position = _keys.Length - 1;
+        while (position >= 0 && _keys[position].Name != attribute) position--;
+        return position;
+    }
+
+    private bool TryAddReads(ImmutableArray<AttributeValue> values)
+    {
+        var position = values.Length;
+        if (position == _keys.Length)
+        {
+            _reads.Add(new KeyRead(values, null));
+            return true;
+        }
+
+        _deadline.Check();
+        var (name, type) = _keys[position];
+        var isPartition = position < _partitionCount;
+        var intervals = KeyInterval.Intersect([KeyInterval.All], Allowed(_statement.Where, values));
+        if (isPartition && !intervals.TrueForAll(static interval => interval.IsPoint)) return false;
+        _combinations[position] += intervals.Count;
+        if (_combinations[position] > MaxReads)
+        {
+            throw ApiException.Validation("Too many decomposed read operations for a given query: "
+                + $"the WHERE clause names more than {MaxReads} keys or ranges of keys");
+        }
+
+        if (isPartition ? _statement.OrderBy.Contains(new Ordering(name, true)) : IsDescending) intervals.Reverse();
+        foreach (var interval in intervals)
+        {
+            if (!interval.IsPoint) _reads.Add(new KeyRead(values, interval));
+            else if (!TryAddReads(values.Add(AttributeValue.FromKeyBytes(type, interval.From)))) return false;
+        }
+
+        return true;
+    }
+
+    // Returns the values of the next key attribute with which a condition can hold, given those of the earlier ones.
+    private List<KeyInterval> Allowed(Condition? condition, ImmutableArray<AttributeValue> values) => condition switch
+    {
+        Junction { IsOr: true } any => KeyInterval.Union([.. any.Parts.SelectMany(part => Allowed(part, values))]),
+        Junction all => all.Parts.Select(part => Allowed(part, values)).Aggregate(KeyInterval.Intersect),
+        Predicate predicate => AllowedBy(predicate, values),
+        _ => [KeyInterval.All],
+    };
+
+    private List<KeyInterval> AllowedBy(Predicate predicate, ImmutableArray<AttributeValue> values)
+    {
+        var operands = predicate.Operands;
+        var position = operands[0] is DocumentPath { Steps.Length: 1 } path ? PositionOf(path.Attribute) : -1;
+        if (position < 0 || position > values.Length || !(predicate.IsRange || predicate.Kind == PredicateKind.In)
+            || !operands.Skip(1).All(static operand => operand is Constant)) return [KeyInterval.All];
+
+        AttributeValue[] given = [.. operands.Skip(1).Select(operand => CheckValue((Constant)operand, position))];
+        var isIn = predicate.Kind == PredicateKind.In;
+        if (position < values.Length)
+        {
+            var known = values[position];
+            var holds = isIn ? given.Contains(known) : Predicate.Holds(predicate.Kind, known, given[0], given[^1]);
+            return holds ? [KeyInterval.All] : [];
+        }
+
+        return isIn
+            ? KeyInterval.Union([.. given.Select(static value => KeyInterval.Of(PredicateKind.Equal, value, value))])
+            : [KeyInterval.Of(predicate.Kind, given[0], given[^1])];
+    }
+
+    private AttributeValue CheckValue(Constant constant, int position)
+    {
+        var (name, type) = _keys[position];
+        if (constant.KnownType != type)
+        {
+            throw ApiException.Validation(
+                $"Key attribute's data type should match its data type in table's schema: Key {name}");
+        }
+
+        var limit = position < _partitionCount ? SortedBucket.MaxPartitionKeyBytes : SortedBucket.MaxSortKeyBytes;
+        return constant.Value.Bytes.Length <= limit
+            ? constant.Value
+            : throw ApiException.InvalidParameter(
+                $"A value for the key {name} exceeds the size limit of {limit} bytes");
+    }
+
+    // Nothing is sorted, so the requested order must be one in which the keys can be read.
+    private void CheckOrder()
+    {
+        if (IsScan)
+            throw ApiException.Validation("ORDER BY requires a WHERE clause with = or IN on the partition key");
+        var next = 0;
+        foreach (var (attribute, isDescending) in _statement.OrderBy)
+        {
+            var position = PositionOf(attribute);
+            if (position < 0)
+                throw ApiException.Validation($"The attribute {attribute} in ORDER BY must be part of the primary key");
+            if (position >= _partitionCount && isDescending != IsDescending)
+                throw ApiException.Validation("All sort key attributes in ORDER BY must have the same direction");
+            if (HasOneValue(position)) continue;
+            while (HasOneValue(next)) next++;
+            if (position != next)
+            {
+                throw ApiException.Validation($"ORDER BY must name {_keys[next].Name} before {attribute}, "
+                    + "because the WHERE clause allows several values of it");
+            }
+
+            next++;
+        }
+
+        bool HasOneValue(int position) => _reads.TrueForAll(read =>
+            position < read.Values.Length && read.Values[position] == _reads[0].Values[position]);
+    }
+}

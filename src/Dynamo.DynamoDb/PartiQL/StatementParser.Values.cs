@@ -1,0 +1,109 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+// Paths and values. A parameter is accepted only as a value, so it can never change what a statement refers to.
+//   path  = name { "." name | "[" ( digits | string ) "]" }
+//   value = "?" | string | number | TRUE | FALSE | NULL | "[" values "]" | "<<" values ">>"
+//         | "{" string ":" value … "}"
+internal sealed partial class StatementParser
+{
+    // Only the words that would be ambiguous as names, which are far fewer than DynamoDB reserves.
+    private static readonly FrozenSet<string>.AlternateLookup<ReadOnlySpan<char>> Keywords = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "AND", "AS", "BETWEEN", "FALSE", "FROM", "IN", "IS", "MISSING", "NOT", "NULL", "OR", "ORDER", "REMOVE",
+        "RETURNING", "SELECT", "SET", "TRUE", "WHERE").GetAlternateLookup<ReadOnlySpan<char>>();
+
+    private bool IsAtName => _tokens.Kind == StatementToken.QuotedName
+        || (_tokens.Kind == StatementToken.Word && !Keywords.Contains(_tokens.Current));
+
+    private static AttributeValue SetOf(List<AttributeValue> elements)
+    {
+        if (elements is not [{ Type: var type }, ..]) throw Invalid("Empty bags are not supported");
+        if (!type.IsOrdered() || elements.Exists(element => element.Type != type))
+            throw Invalid("The elements of a set must be all strings, all numbers or all binary values");
+        if (elements.Distinct().Count() < elements.Count)
+            throw ApiException.InvalidParameter("Input collection contains duplicates.");
+        var setType = type switch
+        {
+            AttributeType.S => AttributeType.SS,
+            AttributeType.N => AttributeType.NS,
+            _ => AttributeType.BS,
+        };
+        return AttributeValue.SetOf(setType, elements);
+    }
+
+    private Operand ParsePathOrValue() => IsAtName ? ParsePath() : new Constant(ParseValue(level: 1));
+
+    private string ParseName() =>
+        IsAtName ? TakeName() : throw _tokens.Error("Expected a name, in double quotes if it is a keyword");
+
+    private string TakeName() =>
+        _tokens.Take() is { Length: > 0 } name ? name : throw Invalid("Path component cannot be an empty string");
+
+    private DocumentPath ParsePath()
+    {
+        var steps = ImmutableArray.CreateBuilder<PathStep>(1);
+        steps.Add(PathStep.Member(ParseName()));
+        while (_tokens.IsAt(".") || _tokens.IsAt("["))
+            steps.Add(_tokens.Accept(".") ? PathStep.Member(ParseName()) : ParseSubscript());
+        return steps.Count <= AttributeValue.MaxLevels
+            ? new DocumentPath(steps.DrainToImmutable())
+            : throw Invalid($"The document path has too many nesting levels; nesting levels: {steps.Count}");
+    }
+
+    private PathStep ParseSubscript()
+    {
+        _tokens.Expect("[");
+        var isIndex = int.TryParse(_tokens.Current, NumberStyles.None, CultureInfo.InvariantCulture, out var index);
+        if (!isIndex && _tokens.Kind != StatementToken.Text)
+            throw _tokens.Error("Expected a list index, or a name in single quotes");
+        var name = TakeName();
+        _tokens.Expect("]");
+        return isIndex ? PathStep.Element(index) : PathStep.Member(name);
+    }
+
+    // The level is 0 for an item, and 1 for the value of a top-level attribute.
+    private AttributeValue ParseValue(int level)
+    {
+        if (level > AttributeValue.MaxLevels) throw ValueReader.TooDeep();
+        if (_tokens.Accept("?")) return NextParameter(level);
+        if (_tokens.Kind == StatementToken.Text) return AttributeValue.Of(_tokens.Take());
+        if (_tokens.Accept("TRUE")) return AttributeValue.Of(true);
+        if (_tokens.Accept("FALSE")) return AttributeValue.Of(false);
+        if (_tokens.Accept("NULL")) return AttributeValue.Null;
+        if (_tokens.IsAt("[")) return AttributeValue.ListOf(ParseList("[", () => ParseValue(level + 1), "]"));
+        if (_tokens.IsAt("<<")) return SetOf(ParseList("<<", () => ParseValue(level), ">>"));
+        if (_tokens.IsAt("{")) return ParseMap(level);
+        var sign = _tokens.IsAt("-") || _tokens.IsAt("+") ? _tokens.Take() : "";
+        return _tokens.Kind == StatementToken.Number
+            ? AttributeValue.Of(Number.Parse(sign + _tokens.Take()))
+            : throw _tokens.Error("Expected a value, such as a string in single quotes or ?");
+    }
+
+    private AttributeValue NextParameter(int level)
+    {
+        if (_usedParameters == _parameters.Count) throw WrongParameterCount();
+        var value = _parameters[_usedParameters++];
+        return value.IsDeeperThan(AttributeValue.MaxLevels + 1 - level) ? throw ValueReader.TooDeep() : value;
+    }
+
+    private AttributeValue ParseMap(int level)
+    {
+        HashSet<string> names = [];
+        return AttributeValue.MapOf(ParseList("{", ParseEntry, "}"));
+
+        MapEntry ParseEntry()
+        {
+            if (_tokens.Kind != StatementToken.Text) throw _tokens.Error("Expected an attribute name in single quotes");
+            var name = _tokens.Take();
+            ValueReader.CheckName(name.Length);
+            if (!names.Add(name)) throw Invalid($"A map has the attribute name '{name}' twice");
+            _tokens.Expect(":");
+            return new MapEntry(Encoding.UTF8.GetBytes(name), ParseValue(level + 1));
+        }
+    }
+}

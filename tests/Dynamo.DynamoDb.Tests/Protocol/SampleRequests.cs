@@ -1,0 +1,69 @@
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>Valid requests of every operation, with each way in which it can name a table.</summary>
+internal static class SampleRequests
+{
+    private const string Name = "'TableName':'TABLE'", Key = "{'pk':{'S':'a'}}", NameAndKey = $"{Name},'Key':{Key}";
+    private const string Arn = "'ResourceArn':'arn:aws:dynamodb:us-east-1:123456789012:table/TABLE'";
+    private const string Condition = "'ConditionExpression':'attribute_not_exists(x)'";
+    private const string Projection = "'ProjectionExpression':'x'";
+
+    private static readonly string[] Statements =
+    [
+        .. new[]
+        {
+            "SELECT * FROM `TABLE` WHERE pk = ?", "INSERT INTO `TABLE` VALUE {~pk~: ?}",
+            "UPDATE `TABLE` SET n = 1 WHERE pk = ?", "DELETE FROM `TABLE` WHERE pk = ?",
+        }.Select(static text => $"'Statement':'{text}','Parameters':[{{'S':'a'}}]"),
+    ];
+
+    /// <summary>Returns the requests for a table with the key <c>pk</c>. It throws for an unknown operation.</summary>
+    public static IEnumerable<string> Of(string operation, string table) => MembersOf(operation).Select(members =>
+        $"{{{members}}}".Replace('\'', '"').Replace("`", "\\\"").Replace('~', '\'').Replace("TABLE", table));
+
+    private static string[] MembersOf(string operation) => operation switch
+    {
+        "ListTables" or "DescribeLimits" => [""],
+        "DescribeTable" or "DeleteTable" or "DescribeTimeToLive" => [Name],
+        "CreateTable" =>
+        [
+            Name + ",'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}],"
+            + "'AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'S'}]",
+        ],
+        "UpdateTable" => [Name + ",'DeletionProtectionEnabled':false"],
+        "UpdateTimeToLive" => [Name + ",'TimeToLiveSpecification':{'AttributeName':'t','Enabled':true}"],
+        "TagResource" => [Arn + ",'Tags':[{'Key':'k','Value':'v'}]"],
+        "UntagResource" => [Arn + ",'TagKeys':['k']"],
+        "ListTagsOfResource" => [Arn],
+        "GetItem" => [NameAndKey, $"{NameAndKey},{Projection}"],
+        "PutItem" => [$"{Name},'Item':{Key}", $"{Name},'Item':{Key},{Condition}"],
+        "UpdateItem" or "DeleteItem" => [NameAndKey, $"{NameAndKey},{Condition}"],
+        "Scan" => [Name, Name + ",'FilterExpression':'attribute_exists(x)'"],
+        "Query" =>
+        [
+            Name + ",'KeyConditionExpression':'pk = :a','ExpressionAttributeValues':{':a':{'S':'a'}}",
+            Name + ",'KeyConditions':{'pk':{'ComparisonOperator':'EQ','AttributeValueList':[{'S':'a'}]}}",
+        ],
+        "BatchGetItem" => Wrap("'RequestItems':{'TABLE':{", [$"'Keys':[{Key}]", $"'Keys':[{Key}],{Projection}"], "}}"),
+        "BatchWriteItem" => Wrap(
+            "'RequestItems':{'TABLE':[{", [$"'PutRequest':{{'Item':{Key}", $"'DeleteRequest':{{'Key':{Key}"], "}}]}"),
+        "TransactGetItems" => Wrap("'TransactItems':[{'Get':{", [$"{NameAndKey},{Projection}"], "}}]"),
+        "TransactWriteItems" => Wrap(
+            "'TransactItems':[{",
+            [
+                $"'Put':{{{Name},'Item':{Key}", $"'Delete':{{{NameAndKey}", $"'ConditionCheck':{{{NameAndKey}",
+                $"'Update':{{{NameAndKey},'UpdateExpression':'REMOVE x'",
+            ],
+            $",{Condition}}}}}]"),
+        "ExecuteStatement" => Statements,
+        "BatchExecuteStatement" => Wrap("'Statements':[{", Statements, "}]"),
+        "ExecuteTransaction" => Wrap(
+            "'TransactStatements':[{",
+            [.. Statements, "'Statement':'EXISTS(SELECT * FROM `TABLE` WHERE pk = ~a~ AND x IS MISSING)'"],
+            "}]"),
+        _ => throw new ArgumentException($"Add sample requests for {operation}.", nameof(operation)),
+    };
+
+    private static string[] Wrap(string before, string[] parts, string after) =>
+        [.. parts.Select(part => before + part + after)];
+}

@@ -1,0 +1,92 @@
+using static Dynamo.DynamoDb.Tests.IndexedTables;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>Behaviours of DynamoDB that its API reference leaves open.</summary>
+public sealed class ServiceParityTests : SharedClusterTest
+{
+    private const string Name = "'TableName':'TABLE'", Key = "'Key':{'pk':{'S':'a'}}";
+    private const string Invalid = "#ValidationException", Canceled = "#TransactionCanceledException";
+    private const string OfIndex = Name + ",'IndexName':'keys','KeyConditionExpression':'g = :g',"
+        + "'ExpressionAttributeValues':{':g':{'S':'x'}},'FilterExpression':";
+
+    private const string SetIndexKey = Key + ",'UpdateExpression':'SET g = :g','ExpressionAttributeValues':";
+
+    private string _table = "";
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        _table = await Cluster.CreateTable(configure: static request =>
+        {
+            request.AttributeDefinitions.Add(new("g", "S"));
+            request.GlobalSecondaryIndexes = [Global("keys", ["g"])];
+            request.GlobalSecondaryIndexes[0].Projection.ProjectionType = "KEYS_ONLY";
+        });
+        await Db.PutItemAsync(_table, MapOf(("pk", "a"), ("g", "x"), ("banned", 1)));
+    }
+
+    [Fact]
+    public async Task A_query_of_a_global_index_can_filter_only_on_projected_attributes()
+    {
+        Assert.Contains("filter attributes: [banned]", await Call("Query", OfIndex + "'attribute_not_exists(banned)'"));
+        Assert.Contains("'Count':1", await Call("Query", OfIndex + "'attribute_exists(pk)'"));
+    }
+
+    [Theory]
+    [InlineData("Get", "'Key':{'pk':{'S':''}}", Invalid)]
+    [InlineData("Delete", "'Key':{'pk':{'S':''}}", Invalid)]
+    [InlineData("Delete", "'Key':{'pk':{'N':'1'}}", Canceled)]
+    [InlineData("Put", "'Item':{'pk':{'S':''}}", Invalid)]
+    [InlineData("Put", "'Item':{'pk':{'S':'a'},'g':{'S':''}}", Invalid)]
+    [InlineData("Put", "'Item':{'pk':{'S':'a'},'g':{'NULL':true}}", Canceled)]
+    [InlineData("Update", SetIndexKey + "{':g':{'S':''}}", Invalid)]
+    [InlineData("Update", SetIndexKey + "{':g':{'L':[]}}", Canceled)]
+    public async Task An_empty_key_invalidates_a_transaction_and_a_key_of_another_type_cancels_it(
+        string action, string members, string error) => Assert.Contains(error, await Transact(action, members));
+
+    [Fact]
+    public async Task A_transactional_get_whose_projection_matches_nothing_has_no_item() =>
+        Assert.Equal("{'Responses':[{}]}", await Transact("Get", Key + ",'ProjectionExpression':'x'"));
+
+    [Fact]
+    public async Task A_table_reports_when_it_last_became_on_demand_and_takes_capacity_as_strings()
+    {
+        _table = await Cluster.CreateTable();
+        var created = (await Db.DescribeTableAsync(_table)).Table.CreationDateTime;
+        Assert.Equal(created, await OnDemandAt());
+
+        Assert.Contains("'ReadCapacityUnits':3", await Call("UpdateTable", Name
+            + ",'BillingMode':'PROVISIONED',"
+            + "'ProvisionedThroughput':{'ReadCapacityUnits':'3','WriteCapacityUnits':'4'}"));
+        Assert.Equal(created, await OnDemandAt());
+
+        var later = new Microsoft.Extensions.Time.Testing.FakeTimeProvider(new(2100, 6, 1, 0, 0, 0, TimeSpan.Zero));
+        await new InterceptedNode(Cluster, later)
+            .Call(TableOperations.UpdateTable, $"{{'TableName':'{_table}','BillingMode':'PAY_PER_REQUEST'}}");
+        Assert.Equal(2100, (await OnDemandAt())?.Year);
+
+        async Task<DateTime?> OnDemandAt() =>
+            (await Db.DescribeTableAsync(_table)).Table.BillingModeSummary.LastUpdateToPayPerRequestDateTime;
+    }
+
+    [Fact]
+    public async Task A_key_attribute_that_is_declared_again_keeps_its_type()
+    {
+        var response = await Call("UpdateTable", Name
+            + ",'AttributeDefinitions':[{'AttributeName':'g','AttributeType':'N'}],'GlobalSecondaryIndexUpdates':"
+            + "[{'Create':{'IndexName':'new','Projection':{'ProjectionType':'ALL'},"
+            + "'KeySchema':[{'AttributeName':'g','KeyType':'HASH'}]}}]");
+
+        Assert.Contains("'IndexName':'new'", response);
+        Assert.DoesNotContain("'AttributeType':'N'", response);
+    }
+
+    private Task<string> Transact(string action, string members) => Call(
+        action == "Get" ? "TransactGetItems" : "TransactWriteItems",
+        $"'TransactItems':[{{'{action}':{{{Name},{members}}}}}]");
+
+    private async Task<string> Call(string operation, string members) =>
+        (await Cluster.Post(operation, $"{{{members}}}".Replace("TABLE", _table).Replace('\'', '"')))
+        .Body.GetRawText().Replace('"', '\'');
+}
