@@ -35,7 +35,7 @@ internal sealed class DynamoDbServer : IAsyncDisposable
         var options = http with
         {
             BearerToken = null,
-            Tokens = [.. keys.Select(static k => new AccessToken(k.Id, k.May) { Token = k.Secret, File = k.SecretFile })],
+            Tokens = [.. keys.Select(static key => key.ToToken())],
         };
         var address = await DynamoHttp.Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The DynamoDB port");

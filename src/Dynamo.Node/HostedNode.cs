@@ -156,7 +156,12 @@ public sealed class HostedNode : IAsyncDisposable
             config.HttpHost, hasKeys: config.DynamoDbAccessKeys.Length > 0, hasTls: config.HttpCertificate is not null);
 
     private static AccessKey AccessKeyOf(AccessKeySetting key) =>
-        new(key.Id, Enum.Parse<Right>(key.May, ignoreCase: true)) { Secret = key.Secret, SecretFile = key.File };
+        new(key.Id, Enum.Parse<Right>(key.May, ignoreCase: true))
+        {
+            Secret = key.Secret,
+            SecretFile = key.File,
+            Tables = key.Tables,
+        };
 
     private void ConnectActorsToHttp()
     {

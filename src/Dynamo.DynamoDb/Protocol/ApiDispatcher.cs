@@ -81,13 +81,13 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             var signature = _authenticator.CheckHeaders(http.Request);
             Admit(inFlight);
             var body = await ReadBody(http.Request).ConfigureAwait(false);
-            var permission = signature is null ? Right.Administer : _authenticator.Verify(signature, http.Request, body);
+            var keys = signature is null ? null : _authenticator.Verify(signature, http.Request, body);
             http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
             if (operation is null) throw ApiOperation.Unknown(target);
-            if (signature is not null) Authenticator.Authorize(signature.KeyId, permission, operation);
+            var authorization = keys is null ? null : new Authorization(keys, operation);
             if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
             json = RequestJson.Parse(body);
-            request = new RequestReader(json.RootElement);
+            request = new RequestReader(json.RootElement) { Authorization = authorization };
             await operation.Run(new ApiCall(service, request, response.Json)).ConfigureAwait(false);
             bytes = operation.HasOutput ? response.Complete() : default;
         }
