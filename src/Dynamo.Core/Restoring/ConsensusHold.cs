@@ -40,6 +40,8 @@ internal sealed class ConsensusHold(INodeMachine machine) : INodeMachine
 
     public void Start(Instant now, Effects effects) => machine.Start(now, effects);
 
+    public void OnInvariantViolated(InvariantException violation) => machine.OnInvariantViolated(violation);
+
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         if (IsOpen) machine.OnMessage(from, message, now, effects);
