@@ -128,7 +128,7 @@ public class StoreImageTests : IDisposable
         {
             engine.Store(Put(KeyOf(1), Stored(1, "v")));
             return Schema.HasRedoLog(database.Number("PRAGMA user_version")) && images.Find("id") is null;
-        });
+        }, WaitTimeout);
     }
 
     // Each transaction writes two distant rows, so an inconsistent copy has only one of them. A third row fills the
