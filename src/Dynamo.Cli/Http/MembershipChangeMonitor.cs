@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Dynamo.Cli.Commands;
 
 namespace Dynamo.Cli.Http;
@@ -37,7 +38,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     {
         while (true)
         {
-            var cluster = await committer.Json<ClusterMembershipResponse>(ClusterCommand.Path, cancel);
+            var cluster = await QueryCommitter<ClusterMembershipResponse>(cancel);
             var membership = ClusterStatusCommand.Membership(cluster);
             var statuses = await QueryAll(cluster, membership, cancel);
             onProgress(statuses);
@@ -51,7 +52,7 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
     public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(Action<string> onWaiting, CancellationToken cancel)
     {
         // A committing node that has left the cluster can no longer survey it.
-        var cluster = await committer.Json<ClusterResponse>(ClusterCommand.Path, cancel);
+        var cluster = await QueryCommitter<ClusterResponse>(cancel);
         if (cluster.Members.Any(member => member.Name == cluster.Self))
             return await new SafetyClient(committer, access).AwaitGroups(static _ => true, onWaiting, cancel);
 
@@ -79,6 +80,24 @@ internal sealed class MembershipChangeMonitor(NodeClient committer, NodeAccess? 
             ? Task.FromResult(ProgressOf(row.Name, membership))
             : row.Step == "gone" ? Task.FromResult(new NodeChangeProgress(row.Name, "gone", 0, true))
             : Query(new MemberConnector(committer, cluster.Self, cluster.Id, access), row, cancel)));
+
+    // A node that is busy with the change may shed this request.
+    private async Task<T> QueryCommitter<T>(CancellationToken cancel)
+    {
+        var started = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await committer.Json<T>(ClusterCommand.Path, cancel);
+            }
+            catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable
+                && Stopwatch.GetElapsedTime(started) < GroupWait.SurveyTimeout)
+            {
+                await Task.Delay(PollInterval, cancel);
+            }
+        }
+    }
 
     private static async Task<NodeChangeProgress> Query(MemberConnector members, NodeStepDocument row, CancellationToken cancel)
     {

@@ -24,6 +24,9 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     // A new cluster or type is complete within about a second, which should not be reported as a problem.
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(5);
 
+    // A survey covers every group of every member, which a long copy should not have to compete with.
+    private static readonly TimeSpan LongPollInterval = TimeSpan.FromSeconds(2);
+
     // It exceeds the time that a node takes to give up on an unresponsive member.
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(15);
 
@@ -51,49 +54,11 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     }
 
     /// <summary>Returns the problems that remain after a few seconds, or null if no member can report them.</summary>
-    public Task<IReadOnlyList<SafetyFinding>?> Problems(CancellationToken cancel)
+    /// <remarks>It repeats the survey only while waiting can help, which it cannot once an operator has to act.</remarks>
+    public async Task<IReadOnlyList<SafetyFinding>?> Problems(CancellationToken cancel)
     {
         var started = Stopwatch.GetTimestamp();
-        return Poll(_ => Stopwatch.GetElapsedTime(started) < SettlingTime, cancel);
-    }
-
-    /// <summary>Waits while consistent types are being copied, and returns the problems that they have left.</summary>
-    /// <param name="concerns">Selects the nodes whose missing groups matter.</param>
-    /// <param name="onWaiting">Called once, with a message, if the copying is not finished yet.</param>
-    /// <param name="cancel">Stops waiting.</param>
-    public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(
-        Func<string, bool> concerns, Action<string> onWaiting, CancellationToken cancel)
-    {
-        var hasReported = false;
-        var problems = await Poll(
-            found =>
-            {
-                if (found.FirstOrDefault(IsRelevant) is not { } first) return false;
-                if (!hasReported) onWaiting($"{first.Message} Waiting for the copy.");
-                hasReported = true;
-                return true;
-            },
-            cancel);
-        return [.. problems?.Where(IsRelevant) ?? []];
-
-        bool IsRelevant(SafetyFinding problem) => problem.Is(SafetyProblemKind.Unverified)
-            || (problem.Type is not null && !problem.Is(SafetyProblemKind.NoRedundancy)
-                && (problem.Node is null || concerns(problem.Node)));
-    }
-
-    private static async Task<string?> Get(NodeClient client, string path, CancellationToken cancel)
-    {
-        using var response = await client.SendUnchecked(HttpMethod.Get, path, "", cancel);
-        if (response.StatusCode == HttpStatusCode.NotFound) return null;
-        await response.EnsureSuccess(cancel);
-        return (await response.Content.ReadAsStringAsync(cancel)).Trim();
-    }
-
-    // Repeats the survey only while waiting can help, which it cannot once an operator has to act.
-    private async Task<IReadOnlyList<SafetyFinding>?> Poll(
-        Func<IReadOnlyList<SafetyFinding>, bool> keepsWaiting, CancellationToken cancel)
-    {
-        for (var (lastVerified, isFirst) = (Stopwatch.GetTimestamp(), true); ; isFirst = false)
+        for (var (lastVerified, isFirst) = (started, true); ; isFirst = false)
         {
             if (!isFirst) await Task.Delay(PollInterval, cancel);
             var problems = await Survey(cancel);
@@ -105,8 +70,46 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
 
             if (problems is null || problems.Any(static problem => problem.NeedsOperator)
                 || problems.All(static problem => problem.Is(SafetyProblemKind.NoRedundancy))
-                || !keepsWaiting(problems)) return problems;
+                || Stopwatch.GetElapsedTime(started) >= SettlingTime) return problems;
         }
+    }
+
+    /// <summary>Waits while consistent types are being copied, and returns the problems that they have left.</summary>
+    /// <param name="concerns">Selects the nodes whose missing groups matter.</param>
+    /// <param name="onWaiting">Called with the progress while the copying is not finished.</param>
+    /// <param name="cancel">Stops waiting.</param>
+    public async Task<IReadOnlyList<SafetyFinding>> AwaitGroups(
+        Func<string, bool> concerns, Action<string> onWaiting, CancellationToken cancel)
+    {
+        var (wait, started) = (new GroupWait(concerns, onWaiting), Stopwatch.GetTimestamp());
+        while (true)
+        {
+            IReadOnlyList<SafetyFinding> problems;
+            try
+            {
+                problems = await Survey(cancel) ?? [];
+            }
+            catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unreachable)
+            {
+                problems = [Unverified(failure)];
+            }
+
+            var elapsed = Stopwatch.GetElapsedTime(started);
+            if (wait.OnSurvey(problems, elapsed) is { } remaining) return remaining;
+            await Task.Delay(elapsed < SettlingTime ? PollInterval : LongPollInterval, cancel);
+        }
+    }
+
+    private static SafetyFinding Unverified(Exception fault) => new(
+        SafetyFinding.NameOf(SafetyProblemKind.Unverified),
+        $"It is unknown whether the nodes have their data: {fault.Message}", "Try again.");
+
+    private static async Task<string?> Get(NodeClient client, string path, CancellationToken cancel)
+    {
+        using var response = await client.SendUnchecked(HttpMethod.Get, path, "", cancel);
+        if (response.StatusCode == HttpStatusCode.NotFound) return null;
+        await response.EnsureSuccess(cancel);
+        return (await response.Content.ReadAsStringAsync(cancel)).Trim();
     }
 
     private async Task<IReadOnlyList<SafetyFinding>?> Survey(CancellationToken cancel)
@@ -119,8 +122,7 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
         }
         catch (Exception fault) when (fault is JsonException or CommandFailure { ExitCode: ExitCode.Unavailable })
         {
-            var message = $"It is unknown whether the nodes have their data: {fault.Message}";
-            return [new SafetyFinding(SafetyFinding.NameOf(SafetyProblemKind.Unverified), message, "Try again.")];
+            return [Unverified(fault)];
         }
     }
 }
