@@ -1,7 +1,8 @@
 # An image with a Dynamo node and the dynamo command. Build and run it from the repository root:
 #
 #   docker build -f config/Dockerfile -t dynamo .
-#   docker run -d --name node1 -p 127.0.0.1:8098:8098 -v node1:/var/lib/dynamo -e HTTP_HOST='*' -e DYNAMO_HTTP_TOKEN=SECRET dynamo
+#   docker run -d --name node1 --stop-timeout 45 -p 127.0.0.1:8098:8098 -v node1:/var/lib/dynamo \
+#     -e HTTP_HOST='*' -e DYNAMO_HTTP_TOKEN=SECRET dynamo
 #
 # This starts a single-node cluster. For more nodes, mount a configuration at /etc/dynamo/node.conf whose members use
 # host names that the containers can resolve. See config/kubernetes.yaml for an example.
@@ -27,8 +28,8 @@ ENV DATA_FOLDER=/var/lib/dynamo
 VOLUME /var/lib/dynamo
 EXPOSE 8098 9001 8000
 
-# On SIGTERM the node finishes in-flight requests, closes the store and exits with 0. Allow a few seconds more than
-# dynamo.http.drain-timeout (docker stop -t 30).
+# On SIGTERM the node finishes in-flight requests, closes the store and exits with 0. Allow 30 s more than the sum of
+# dynamo.http.shutdown-delay and drain-timeout: 45 s by default. Without --stop-timeout, Docker kills it after 10 s.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=30s --retries=3 CMD ["bash", "/app/healthcheck.sh"]
 ENTRYPOINT ["dotnet", "Dynamo.Node.dll"]

@@ -32,7 +32,7 @@ public static class DynamoAkkaNodeExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(config);
         // Akka's default of five seconds per phase would let the process exit before the node has flushed its data.
-        var timeout = $"{(config.HttpDrainTimeout + StopTimeout).TotalMilliseconds:0} ms";
+        var timeout = $"{(config.HttpShutdownDelay + config.HttpDrainTimeout + StopTimeout).TotalMilliseconds:0} ms";
         builder.AddHocon(
             $"akka.coordinated-shutdown.phases.{CoordinatedShutdown.PhaseBeforeActorSystemTerminate}.timeout = {timeout}", HoconAddMode.Prepend);
         return builder.WithActors(async (system, _) =>

@@ -16,6 +16,9 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The node's telemetry; null while it is down.</summary>
     NodeTelemetry? Telemetry => null;
 
+    /// <summary>Whether the node is about to stop, so that clients should not keep their connections.</summary>
+    bool IsStopping => false;
+
     /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
     bool MayLackType(string name);
 
@@ -35,6 +38,8 @@ internal static class NodePortExtensions
     public static ClusterView? View(this INodePort node) => (node as IInternalNodePort)?.View;
 
     public static NodeTelemetry? Telemetry(this INodePort node) => (node as IInternalNodePort)?.Telemetry;
+
+    public static bool IsStopping(this INodePort node) => node is IInternalNodePort { IsStopping: true };
 
     public static bool MayLackType(this INodePort node, string name) =>
         node is IInternalNodePort port && port.MayLackType(name);

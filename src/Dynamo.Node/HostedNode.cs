@@ -24,6 +24,11 @@ public sealed class HostedNode : IAsyncDisposable
     private readonly Action<NodeEvent>? _log;
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly NodeStorage _storage;
+    private readonly ShutdownDelay _shutdownDelay;
+
+    // It has no timer, and is not disposed, so that a late Drain still works.
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _warmUp = Task.CompletedTask;
 
     // The backup that 'dynamo restore' put in the data directory, until the node has read it.
     private SqliteEngine? _restoreSource;
@@ -40,6 +45,7 @@ public sealed class HostedNode : IAsyncDisposable
         _config = log is null ? config : config with { Hocon = ConfigurationFactory.ParseString("akka.loggers = []").WithFallback(config.Hocon) };
         _log = log;
         _storage = new NodeStorage(config);
+        _shutdownDelay = new ShutdownDelay(config.HttpShutdownDelay, TimeProvider.System);
     }
 
     /// <summary>The node's id.</summary>
@@ -88,8 +94,15 @@ public sealed class HostedNode : IAsyncDisposable
     }
 
     /// <summary>Rejects new requests and waits for those in flight, up to the drain timeout.</summary>
+    /// <remarks>
+    /// A node whose health check is being polled first fails that check and keeps serving, for
+    /// <see cref="NodeConfig.HttpShutdownDelay"/>.
+    /// </remarks>
     public async Task Drain()
     {
+        var delay = _shutdownDelay.Begin();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        if (Actors.Ring.Nodes.Length > 1) await Task.WhenAny(delay, Ended).ConfigureAwait(false);
         using var limit = new CancellationTokenSource(_config.HttpDrainTimeout);
         Task?[] servers = [_http?.Drain(limit.Token), _riak?.Drain(limit.Token), _dynamoDb?.Drain(limit.Token)];
         await Task.WhenAll(servers.OfType<Task>()).ConfigureAwait(false);
@@ -102,6 +115,8 @@ public sealed class HostedNode : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
         _stop.TrySetResult();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _warmUp.ConfigureAwait(false);
         // WhenAny ignores a failure, which callers observe through Ended.
         await Task.WhenAny(Ended).ConfigureAwait(false);
         // Stop the listeners first so that no requests arrive, and the store last, after its writers.
@@ -121,7 +136,9 @@ public sealed class HostedNode : IAsyncDisposable
         _backupJob = _storage.CreateBackupJob();
         Actors = await StartActors().ConfigureAwait(false);
         _storage.LogTo(logged => Actors.Say(logged));
-        var port = new NodePort(Actors, _backupJob);
+        var warmUp = new WarmUp(Actors, _backupJob, _config);
+        var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay };
+        _warmUp = Task.Run(() => warmUp.Run(_stopping.Token));
         TableSummaries.Attach(Actors.Telemetry, port);
         var options = new HttpOptions
         {

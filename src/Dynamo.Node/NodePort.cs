@@ -8,19 +8,26 @@ using Dynamo.Telemetry;
 namespace Dynamo.Node;
 
 /// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
-internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort
+internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort
 {
     private volatile DynamoSystem _node = initial;
 
     /// <summary>The actors that currently serve requests.</summary>
     public DynamoSystem Node { set => _node = value; }
 
+    /// <summary>The warm-up of the process, during which the node is not ready.</summary>
+    public WarmUp? WarmUp { get; init; }
+
+    /// <summary>The first phase of a stop, during which the node is not ready.</summary>
+    public ShutdownDelay? Shutdown { get; init; }
+
+    public bool IsStopping => Shutdown is { HasBegun: true };
     public NodeId Self => _node.Self;
     public Founding Founding => _node.Founding;
     public Ring Ring => _node.Ring;
     public ClusterView? View => _node.View;
-    public NodeTelemetry? Telemetry => _node.Telemetry;
-    public Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);
+    public virtual NodeTelemetry? Telemetry => _node.Telemetry;
+    public virtual Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);
     public Overloaded? Refusal() => _node.Refusal();
     public IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel) => _node.List(request, cancel);
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);
@@ -78,8 +85,18 @@ internal sealed class NodePort(DynamoSystem initial, BackupJob backups) : IInter
 
     public Task<string> WhyNot()
     {
+        var reason = IsStopping ? $"{Self} is stopping; other nodes take requests." : WhyNotServing();
+        if (reason.Length == 0 && WarmUp is { IsPending: true })
+            reason = $"{Self} is warming up, and will be ready in a few seconds.";
+        if (reason.Length == 0) Shutdown?.OnReportedReady();
+        return Task.FromResult(reason);
+    }
+
+    /// <summary>Returns the reason why the node cannot serve requests, or "" if it can.</summary>
+    public string WhyNotServing()
+    {
         var view = _node.View;
-        return Task.FromResult(NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error));
+        return NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error);
     }
 
     public async Task<string> Backup(string folder, long? bytesPerSecond)

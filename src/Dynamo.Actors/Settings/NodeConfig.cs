@@ -79,6 +79,12 @@ public sealed record NodeConfig
     /// <summary>The time allowed for in-flight HTTP requests to finish during shutdown.</summary>
     public required TimeSpan HttpDrainTimeout { get; init; }
 
+    /// <summary>The time for which a stopping node fails its health checks but keeps serving.</summary>
+    public TimeSpan HttpShutdownDelay { get; init; }
+
+    /// <summary>The longest time for which a starting node warms up before it reports that it is ready.</summary>
+    public TimeSpan WarmUpTimeout { get; init; }
+
     /// <summary>The value of <c>dynamo.node.rehearsal</c>, which has no effect.</summary>
     public required bool Rehearses { get; init; }
 
@@ -186,6 +192,8 @@ public sealed record NodeConfig
         var (dynamoDbPort, accessKeys) = AccessKeySetting.Read(reader, requiresToken, errors);
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
+        var shutdownDelay = reader.Duration("dynamo.http.shutdown-delay", TimeSpan.Zero, TimeSpan.FromHours(1));
+        var warmUp = reader.Duration("dynamo.node.warm-up-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
         reader.Choice("dynamo.log.akka", "error", "warning", "info", "debug");
         reader.Choice("dynamo.log.format", "text", "json");
         var traceKeys = reader.Switch("dynamo.trace.keys");
@@ -228,6 +236,8 @@ public sealed record NodeConfig
             HttpCertificatePassword = reader.Secret("dynamo.http.tls.password"),
             HttpMaxConcurrent = (int)concurrent,
             HttpDrainTimeout = drain,
+            HttpShutdownDelay = shutdownDelay,
+            WarmUpTimeout = warmUp,
             Rehearses = rehearses,
             Hocon = config,
         };

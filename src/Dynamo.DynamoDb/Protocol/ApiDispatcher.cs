@@ -15,9 +15,14 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 {
     public const int MaxBodyBytes = 16 << 20;
 
+    private static readonly string LevelRequirement = $"The DynamoDB API needs protocol level {TransactionLimits.Level}"
+        + ", and cannot be used until every member runs version 0.5.0 or later";
+
     private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
     private readonly Authenticator _authenticator = new(secrets, options);
     private readonly string _requestIdPrefix = RandomNumberGenerator.GetHexString(16);
+    private readonly IsolationCheck _isolation = new(TableType.Properties.NVal);
+    private readonly long _startedAt = service.Time.GetTimestamp();
     private volatile bool _isStopping;
     private long _requests;
     private int _inFlight;
@@ -28,7 +33,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 
     public Task ProcessRequestAsync(HttpContext context)
     {
-        if (_isStopping) context.Response.Headers.Connection = "close";
+        if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
         if (context.Request.Method == "POST") return Serve(context);
         if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
         // This includes a browser's CORS preflight, so no web page may send X-Amz-Target to another origin.
@@ -59,7 +64,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         }
 
         var reason = _isStopping ? StoppingMessage
-            : (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message ?? WhyUnavailable();
+            : (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message
+                ?? WhyUnavailable() ?? WhyIsolated();
         await HttpResponses.Text(http, reason is null ? 200 : 503, reason ?? $"healthy: {service.Node.Self}")
             .ConfigureAwait(false);
     }
@@ -105,6 +111,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             Interlocked.Decrement(ref _inFlight);
         }
 
+        // A TCP load balancer can move a client to another node only when it reconnects.
+        if (error is { Status: >= 500 } && WhyIsolated() is not null) http.Response.Headers.Connection = "close";
         http.Response.StatusCode = error?.Status ?? 200;
         http.Response.ContentType = "application/x-amz-json-1.0";
         http.Response.ContentLength = bytes.Length;
@@ -126,9 +134,13 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     private string? WhyUnavailable()
     {
         if (service.Node.View()?.Rings is not { } rings) return $"{service.Node.Self} is not running.";
-        return rings.FormatLevel >= TransactionLimits.Level ? null
-            : $"The DynamoDB API needs protocol level {TransactionLimits.Level}, and cannot be used until every member "
-                + $"runs version 0.5.0 or later{rings.PendingUpgradeSuffix}";
+        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, LevelRequirement))?.Message;
+    }
+
+    private string? WhyIsolated()
+    {
+        if (service.Node.View() is not { } view) return null;
+        lock (_isolation) return _isolation.Check(view, service.Time.GetElapsedTime(_startedAt));
     }
 
     private static async Task<byte[]> ReadBody(HttpRequest request)

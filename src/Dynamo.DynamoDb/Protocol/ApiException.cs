@@ -56,10 +56,17 @@ internal sealed class ApiException(string code, string message, int status = 400
     {
         Overloaded => Throttling(outcome.Message),
         TimedOut { IsLocked: true } => TransactionConflict(),
-        Core.Unavailable { MayTakeEffect: false } or TimedOut { MayTakeEffect: false } or NotReady =>
-            Unavailable(outcome.Message),
-        Core.Unavailable or TimedOut => Internal(outcome.Message),
+        NotReady => Unavailable(outcome.Message),
+        Core.Unavailable failure =>
+            QuorumFailure("Too few of the nodes that store the data are available.", failure.MayTakeEffect),
+        TimedOut failure =>
+            QuorumFailure("The nodes that store the data did not respond in time.", failure.MayTakeEffect),
         TooLarge or BadRequest => Validation(outcome.Message),
         _ => Internal($"Unexpected outcome {outcome.GetType().Name}: {outcome.Message}"),
     };
+
+    // The outcomes' own messages name Riak's quorum parameters, which this API does not have.
+    private static ApiException QuorumFailure(string cause, bool mayTakeEffect) => mayTakeEffect
+        ? Internal($"{cause} The write may still take effect; read the item before you repeat it.")
+        : Unavailable($"{cause} Retry the request. If this persists, run 'dynamo status'.");
 }

@@ -36,7 +36,7 @@ internal sealed class Dispatcher : IAsyncDisposable
             var target = RequestTarget.Parse(raw);
             // Without authentication, any request exempts the connection from eviction.
             if (!_secrets.RequiresToken) slot?.MarkActive();
-            if (_shutdownMessage is not null) http.Response.Headers.Connection = "close";
+            if (_shutdownMessage is not null || _node.IsStopping()) http.Response.Headers.Connection = "close";
             if (_shutdownMessage is { } stopping && target.Segments is not (["ping"] or ["health", "live"] or ["metrics"]))
             {
                 http.Response.Headers.RetryAfter = "1";
