@@ -38,6 +38,9 @@ public sealed class HandoffSender(
     private bool _reachable;
     private Key? _cursor;
     private TimeSpan _backoff = MinBackoff;
+
+    // The latency of the slowest acknowledgement since the last pause.
+    private TimeSpan _maxLatency;
     private Instant _notBefore;
     private Instant _removeAt = Instant.Never;
 
@@ -51,7 +54,11 @@ public sealed class HandoffSender(
 
     void INodeMachine.OnHint(NodeId owner, Instant now, Effects effects) => OnReachability(_reachable, now, effects);
 
-    void INodeMachine.OnMessage(NodeId from, Message message, Instant now, Effects effects) => OnReply((ReplicaPutReply)message, now, effects);
+    void INodeMachine.OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        Invariant.Holds(from == Owner, "Only its owner's acknowledgement can remove a hint.");
+        OnReply((ReplicaPutReply)message, now, effects);
+    }
 
     /// <summary>Updates the owner's reachability and resumes delivery. Also call this after storing a hint.</summary>
     public void OnReachability(bool reachable, Instant now, Effects effects)
@@ -80,6 +87,7 @@ public sealed class HandoffSender(
 
         if (!reply.Durable) return;
         _pace.OnAcknowledged(now - sent.SentAt);
+        if (now - sent.SentAt > _maxLatency) _maxLatency = now - sent.SentAt;
         _inFlight[reply.Id.Value] = sent with { IsRemoving = true };
         _delivered.Add(reply.Id.Value);
         _bytesDelivered += sent.Bytes;
@@ -130,6 +138,9 @@ public sealed class HandoffSender(
 
     private void Remove(Effects effects)
     {
+        Invariant.Holds(
+            _delivered.TrueForAll(id => _inFlight.GetValueOrDefault(id) is { IsRemoving: true }),
+            "A hint is removed only after its owner has stored it durably.");
         _removeAt = Instant.Never;
         var write = new WriteId(++_nextId);
         _removing.Add(write, [.. _delivered]);
@@ -150,6 +161,7 @@ public sealed class HandoffSender(
             if (!sent.IsRemoving) RemoveInFlight(id);
         _page.Clear();
         _pace.Restart();
+        _maxLatency = TimeSpan.Zero;
         _cursor = null;
         _notBefore = now + _backoff;
         _backoff = TimeSpan.FromTicks(Math.Min(_backoff.Ticks * 2, MaxBackoff.Ticks));
@@ -203,9 +215,10 @@ public sealed class HandoffSender(
         while (sent < count && _bytesInFlight < NodeSettings.BackgroundBytes && _page.TryDequeue(out var hint))
         {
             if (!store.StillHolds(hint)) continue;
+            Invariant.Holds(_pageIsDurable && hint.Owner == Owner, "A hint is sent to its owner, once it is durable.");
             sent++;
             var (id, bytes) = (++_nextId, hint.Stored.Record.EstimatedSize);
-            _inFlight.Add(id, new Sent(hint.Key, hint.Stamp, bytes, now));
+            _inFlight.Add(id, new Sent(hint.Key, hint.Stamp, bytes, now, Grace: _backoff - MinBackoff));
             _bytesInFlight += bytes;
             effects.Send(Owner, new ReplicaPut(
                 new RequestId(id), hint.Partition, hint.Key, hint.Stored.Record, default, PutReason.Handoff));
@@ -219,10 +232,12 @@ public sealed class HandoffSender(
         && (NodeSettings.BackgroundBytes - _bytesInFlight) * 2 >= NodeSettings.BackgroundBytes;
 
     // The timeout grows with the backoff. A former owner passes the hint on and must sync every repetition again, so
-    // with a slow disk it would never respond within a fixed timeout.
+    // with a slow disk it would never respond within a fixed timeout. An acknowledgement resets the backoff, so each
+    // hint keeps the grace that it was sent with, and later hints get theirs from the measured latency.
     private Instant TimeoutOf(Sent sent) => sent.IsRemoving
         ? Instant.Never
-        : sent.SentAt + (_settings.TimeoutFor(sent.Bytes) * 4) + (_backoff - MinBackoff);
+        : sent.SentAt + (_settings.TimeoutFor(sent.Bytes) * 4)
+            + TimeSpan.FromTicks(Math.Max(sent.Grace.Ticks, _maxLatency.Ticks * 2));
 
     private Instant NextDeadline(Instant now)
     {
@@ -234,5 +249,6 @@ public sealed class HandoffSender(
         return next > now ? next : now + TimeSpan.FromSeconds(1);
     }
 
-    private sealed record Sent(Key Key, ulong Stamp, long Bytes, Instant SentAt, bool IsRemoving = false);
+    private sealed record Sent(
+        Key Key, ulong Stamp, long Bytes, Instant SentAt, TimeSpan Grace, bool IsRemoving = false);
 }

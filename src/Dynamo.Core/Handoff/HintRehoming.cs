@@ -85,6 +85,7 @@ public sealed class HintRehoming(
         _wasRejected |= moving.IsRejected;
         if (--moving.PendingCount == 0 && !moving.IsRejected)
         {
+            Invariant.Holds(!_moving.ContainsValue(moving), "A hint is removed only when all destinations have it.");
             var write = new WriteId(++_nextId);
             _removing.Add(write.Value, moving);
             // Stamp is the version of the hint that was moved. A hint that has changed since then is kept.
@@ -142,6 +143,7 @@ public sealed class HintRehoming(
         var moving = new PendingMove(hint) { PendingCount = destinations.Length };
         foreach (var (to, owner) in destinations)
         {
+            Invariant.Holds(!HasLeft || to != _view.Self, "A node that has left moves its hints to other nodes.");
             var id = ++_nextId;
             _moving.Add(id, moving);
             effects.Send(to, new ReplicaPut(

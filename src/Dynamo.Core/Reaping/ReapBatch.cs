@@ -25,6 +25,9 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId, List<R
     private readonly SortedDictionary<(NodeId Node, int Partition), ulong> _guardRunIds = [];
     private readonly SortedDictionary<NodeId, Fence> _fences = [];
     private readonly SortedDictionary<(int Partition, NodeId Node), ulong> _terms = [];
+
+    // The responses by index in Order. They are recorded apart from _pending, so that CheckMayRemove is independent.
+    private readonly SortedSet<(int Stage, NodeId Node, int Partition)> _confirmed = [];
     private int _stage;
     private int _attempts;
     private readonly SortedSet<int> _partitionsRemoved = [];
@@ -43,6 +46,10 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId, List<R
     /// <summary>Sends the requests of the current stage.</summary>
     public void StartStage(Instant now, Effects effects)
     {
+        Invariant.Holds(
+            view is { Other: null, Rings: null or { Leaving.IsEmpty: true } },
+            "No batch starts during a membership change, when nodes outside the ring may hold old versions.");
+        if (Stage == ReapStage.Remove) CheckMayRemove();
         _pending.Clear();
         _attempts = 0;
         foreach (var (partition, items) in Stage == ReapStage.Release ? Guarded() : Remaining())
@@ -70,6 +77,7 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId, List<R
 
         if (Stage == ReapStage.Fence && !HasFenceAdvancedTwice(request.Node, reply)) return;
         _pending.Remove(reply.Id.Value);
+        _confirmed.Add(ConfirmationOf(_stage, from, request.Partition));
         List<ReapItem> vetoed = [.. reply.No.Where(i => i >= 0 && i < request.Items.Length).Select(i => request.Items[i])];
         foreach (var item in vetoed) _vetoed.Add((request.Partition.Index, item.Key));
         // Repair the keys on which the owners disagree, so that the next round can reap them.
@@ -94,6 +102,29 @@ internal sealed class ReapBatch(ClusterView view, Func<RequestId> nextId, List<R
         if (IsFinished || now < Deadline) return;
         if (++_attempts > (Stage == ReapStage.Fence ? MaxFencePolls : MaxAttempts)) Abort(now, effects);
         else Send(now, effects);
+    }
+
+    private static (int, NodeId, int) ConfirmationOf(int stage, NodeId node, PartitionId partition) =>
+        (stage, node, Order[stage] == ReapStage.Fence ? 0 : partition.Index);
+
+    // A node that has missed a stage could still hold or accept an old version, which would resurrect the value.
+    private void CheckMayRemove()
+    {
+        foreach (var (partition, items) in Remaining())
+        {
+            foreach (var node in Participants)
+            {
+                var isRemote = RemoteCluster.IsRemoteNode(node);
+                if (isRemote && !items.Any(item => view.PropertiesOf(item.Key.Bucket).Replicate)) continue;
+                var isOwner = items.DistinctBy(static item => item.Key.Bucket)
+                    .Any(item => Concerns(node, partition, item));
+                for (var stage = 0; stage < _stage; stage++)
+                    Invariant.Holds(
+                        (Order[stage] == ReapStage.Agree && !isOwner)
+                            || _confirmed.Contains(ConfirmationOf(stage, node, partition)),
+                        "A tombstone is reaped only after every node has confirmed every stage.");
+            }
+        }
     }
 
     private bool IsOwnersOnlyStage => Stage is ReapStage.Agree or ReapStage.Remove;

@@ -112,6 +112,7 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
         foreach (var item in ask.Items)
         {
             if (rows.Reaping.MatchingRecord(item) is not { } held) continue;
+            Invariant.Holds(held.IsDeleted == item.Live.IsEmpty, "A row is reaped only as all nodes have agreed.");
             if (held.IsDeleted)
             {
                 rows.Remove(item.Key, held, changes, now);
@@ -120,6 +121,7 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
 
             // The pruned clock no longer shows which dots were issued for the key, so raise the floor above them all.
             var pruned = new StoredRecord(held.Shorten(), generation.Dots.Replica.Generation, generation.Dots.Issued);
+            Invariant.Holds(pruned.Record.Siblings.Length == held.Siblings.Length, "Pruning keeps every sibling.");
             rows.Replace(item.Key, held, pruned, isChanged: true, changes, now);
             lease ??= generation.Dots.UnrecordedLease;
         }

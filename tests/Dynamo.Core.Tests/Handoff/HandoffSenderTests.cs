@@ -90,6 +90,48 @@ public class HandoffSenderTests
         Assert.InRange(_now - began, TimeSpan.Zero, TimeSpan.FromSeconds(2));
     }
 
+    [Theory]
+    [InlineData(64, 10)]
+    [InlineData(64, 200)]
+    [InlineData(200, 50)]
+    public void No_hint_times_out_while_slow_acknowledgements_keep_arriving(int hints, int staggerMs)
+    {
+        var sender = SenderOf(hints);
+        var replies = new PriorityQueue<RequestId, Instant>();
+        var (sent, sends, repeatedAfterDelivery) = (new HashSet<Key>(), 0, 0);
+        for (var step = 0; _store.HintCount(Owner) > 0; step++)
+        {
+            Assert.True(step < 100_000, "The handoff did not finish.");
+            _now += TimeSpan.FromMilliseconds(10);
+            while (replies.TryPeek(out _, out var at) && at <= _now)
+                sender.OnReply(new(replies.Dequeue(), Durable: true, WriteRefusal.None, default), _now, _effects);
+            sender.OnTime(_now, _effects);
+            Effect[] taken = [.. _effects.List];
+            _effects.Clear();
+            foreach (var write in taken.OfType<Effect.Write>())
+            {
+                _store.Enqueue(write.Changes, static result => Assert.True(result.Ok));
+                sender.OnWritten(write.Id, WriteResult.Durable, _now, _effects);
+            }
+
+            foreach (var put in taken.OfType<Effect.Send>().Select(static send => (ReplicaPut)send.Message))
+            {
+                if (!sent.Add(put.Key) && _store.HintCount(Owner) < hints) repeatedAfterDelivery++;
+                replies.Enqueue(put.Id, _now + TimeSpan.FromMilliseconds(2_500 + (sends++ % 64 * staggerMs)));
+            }
+        }
+
+        Assert.Equal(0, repeatedAfterDelivery);
+    }
+
+    [Fact]
+    public void An_acknowledgement_that_is_routed_from_another_node_violates_an_invariant()
+    {
+        INodeMachine sender = SenderOf(1);
+        var reply = new ReplicaPutReply(default, Durable: true, WriteRefusal.None, default);
+        Assert.Throws<InvariantException>(() => sender.OnMessage(new NodeId("n2"), reply, _now, _effects));
+    }
+
     private HandoffSender SenderOf(int hints, Record? record = null)
     {
         for (var i = 0; i < hints; i++)
