@@ -25,6 +25,11 @@ internal sealed class FaultInjector
     public void Start()
     {
         foreach (var (kind, meanInterval) in _simulator.Environment.Faults) ScheduleNext(kind, (long)meanInterval.TotalMicroseconds);
+        if (!_simulator.Growth.IsDue) return;
+        _simulator.After(_simulator.Growth.DiskLifetime(), () =>
+        {
+            if (!_stopped) Crash(_simulator.Nodes[0], torn: false, wipe: true);
+        });
     }
 
     /// <summary>Whether every membership change that was started has completed.</summary>

@@ -82,6 +82,7 @@ public sealed class SimulationRun
         _simulator.StartAll();
         // Let the nodes discover each other, and then let the bucket properties propagate.
         _simulator.Run(Second);
+        if (_simulator.Growth.Run(_simulator) is { } stuck) return stuck;
         _workload.Prepare();
         _indexes.Prepare();
         _simulator.Run(3 * Second);

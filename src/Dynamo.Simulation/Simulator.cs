@@ -24,6 +24,8 @@ internal sealed partial class Simulator
     public Simulator(SimulationEnvironment environment, Mutant? mutant, Trace trace, string namePrefix = "n")
     {
         _namePrefix = namePrefix;
+        Growth = new ClusterGrowth(environment);
+        environment = environment with { Newcomers = environment.Newcomers + Growth.Replacements };
         Environment = environment;
         Trace = trace;
         _mutant = mutant;
@@ -33,7 +35,7 @@ internal sealed partial class Simulator
         _diskRandom = new Prng(root.Next());
         _entropy = new Prng(root.Next());
         var clocks = new Prng(root.Next());
-        _founding = BootstrapCache.Founding(environment.Nodes, environment.Partitions, namePrefix);
+        _founding = BootstrapCache.Founding(Growth.InitialMembers, environment.Partitions, namePrefix);
         Contexts = ContextCodec.For(_founding);
         _newClocks = new Prng(environment.Seed ^ 0xC10C);
         _mailboxes = new SimulatedMailboxes(new Prng(environment.Seed ^ 0x3A11), () => Now)
@@ -44,11 +46,14 @@ internal sealed partial class Simulator
         Recorder.History.IsBuffered = environment.Buffer > 0;
         Recorder.History.IsCalm = environment.Troubles == Trouble.None && environment.Faults.IsEmpty;
         foreach (var member in _founding.Members) Add(member.Node, clocks);
+        while (_nodes.Count < environment.Nodes) Add(new NodeId($"{namePrefix}{_nodes.Count + 1}"), clocks);
     }
 
     public SimulationEnvironment Environment { get; }
 
     public Trace Trace { get; }
+
+    public ClusterGrowth Growth { get; }
 
     private NodeSettings Settings => _mutant?.OnSettings(Environment.Settings) ?? Environment.Settings;
 
@@ -194,7 +199,8 @@ internal sealed partial class Simulator
     {
         if (node.Machine is not null || node.IsGone) return;
         node.Machine = new DynamoNode(
-            node.Name, _founding, Contexts, node.Disk, Settings, _entropy.Next(), node.Restoring)
+            node.Name, _founding, Contexts, node.Disk, Settings with { Contacts = node.Contacts }, _entropy.Next(),
+            node.Restoring)
         {
             Scheduler = _mailboxes.Next,
             Loopback = message => SendToSelf(node, message),

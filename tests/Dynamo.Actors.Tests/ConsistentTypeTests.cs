@@ -69,7 +69,8 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
         await Eventually("the protocol level allows consistent types", async () =>
         {
             error = await node.SetProperties(TypedBucket.OfType(Type), Consistent);
-            return !error.Contains("until every member runs a version", StringComparison.Ordinal);
+            return !error.Contains("until every member runs a version", StringComparison.Ordinal)
+                && !error.Contains("has not yet learned", StringComparison.Ordinal);
         }, Timeout);
         return error;
     }

@@ -52,6 +52,9 @@ public sealed partial class VirtualCluster
     /// <summary>Per-node values of <see cref="NodeSettings.UnsyncedSetting"/>, applied at the next start.</summary>
     public Dictionary<NodeId, string> UnsyncedSettings { get; } = [];
 
+    /// <summary>Per-node values of <see cref="NodeSettings.Contacts"/>, applied at the next start.</summary>
+    public Dictionary<NodeId, NodeId[]> Contacts { get; } = [];
+
     /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Scheduler"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
@@ -209,7 +212,11 @@ public sealed partial class VirtualCluster
     {
         var node = _nodes[self];
         var settings = FormatLevels.TryGetValue(self, out var level) ? _settings with { FormatLevel = level } : _settings;
-        settings = settings with { UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self) };
+        settings = settings with
+        {
+            UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self),
+            Contacts = Contacts.GetValueOrDefault(self),
+        };
         node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup)
         {
             Scheduler = mail => Mail(self, mail),

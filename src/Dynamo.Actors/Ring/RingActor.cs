@@ -14,6 +14,7 @@ internal sealed class RingActor : MachineActor
     private readonly Dictionary<RequestId, IOutcomeReceiver> _receivers = [];
     private Instant _nextSelfCheckAt;
     private TimeSpan _loggedClockSteps;
+    private string? _loggedFounderError;
 
     /// <summary>Loads the ring from the store.</summary>
     /// <remarks><c>ready</c> completes with the first view, or fails with <see cref="DynamoStartException"/>.</remarks>
@@ -75,6 +76,7 @@ internal sealed class RingActor : MachineActor
     {
         var now = Wiring.Clock.Now;
         LogClockStep();
+        LogFounderError();
         if (now < _nextSelfCheckAt || !_ring.Health.TryStartSelfCheck(now)) return;
         _nextSelfCheckAt = now + (Wiring.Settings.PingEvery / 2);
         Wiring.Actors.Peers.Tell(SelfCheck.Instance);
@@ -102,7 +104,7 @@ internal sealed class RingActor : MachineActor
     {
         try
         {
-            return wiring.Machines.CreateViewManager(isRestoring: wiring.State.Backup is not null);
+            return wiring.Machines.CreateViewManager(wiring.State.Backup);
         }
         catch (StoreFailedException fault)
         {
@@ -113,6 +115,13 @@ internal sealed class RingActor : MachineActor
 
     private static void FailStartup(TaskCompletionSource ready, StoreFailedException fault) =>
         ready.TrySetException(new DynamoStartException($"The store cannot be read: {fault.Message}"));
+
+    private void LogFounderError()
+    {
+        if (_ring.Membership.FounderError is not { } error || error == _loggedFounderError) return;
+        _loggedFounderError = error;
+        Wiring.Log(EventLevel.Warning, EventNames.NotAccepted, "dynamo.ring", error);
+    }
 
     private void LogClockStep()
     {

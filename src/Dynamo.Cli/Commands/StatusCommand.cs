@@ -173,7 +173,8 @@ internal static class StatusActions
         List<string> actions = [.. SafetyActions.Urgent(problems)];
         List<string> unreachable = [.. rows.Where(static r => !r.Member.Reachable).Select(static r => r.Member.Name)];
         if (cluster.Membership?.Absence is { Length: > 0 } absence)
-            actions.Add($"{absence} Use another node, or join this one again.");
+            actions.Add(cluster.Members.Any(member => member.Name == cluster.Self) ? absence
+                : $"{absence} Use another node, or join this one again.");
         List<NodeStepDocument> joining = [.. cluster.Membership?.Nodes.Where(static row => row.IsJoining) ?? []];
         foreach (var missing in joining.Where(static row => row.IsMissing))
             actions.Add($"{missing.Name} is joining but was never started, which blocks the membership change. {NodeStepDocument.MissingNodeRemedy(missing.Name)}");

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -46,6 +47,7 @@ internal static class ClusterChecks
                 }
             }
 
+            findings.AddRange(await CheckContacts(new SafetyClient(client, access), cancel));
             if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);
             findings.Add(versions.Count > 1
                 ? Finding.Warn(
@@ -57,6 +59,20 @@ internal static class ClusterChecks
         catch (CommandFailure failure)
         {
             return [Finding.Fail("cluster", failure.Message, "Pass the address of a running node, or omit --url.")];
+        }
+    }
+
+    private static async Task<IEnumerable<Finding>> CheckContacts(SafetyClient safety, CancellationToken cancel)
+    {
+        try
+        {
+            return (await safety.Problems(cancel) ?? [])
+                .Where(static problem => problem.Is(SafetyProblemKind.NoContacts))
+                .Select(static problem => Finding.Fail("contacts", problem.Message, problem.Remedy));
+        }
+        catch (CommandFailure failure)
+        {
+            return [Finding.Warn("contacts", $"The survey failed: {failure.Message}", "See 'dynamo status'.")];
         }
     }
 

@@ -22,7 +22,8 @@ internal sealed class RefillList
     /// <summary>Applies a new cluster view. Refilling waits for a restore, so its rows reach other owners.</summary>
     public void OnView(ClusterView view, bool isRestoring, Instant now)
     {
-        if (isRestoring || view is not { SelfIndex: >= 0, Rings: { IsUnfilled: true, IsAsking: false } })
+        if (isRestoring
+            || view is not { SelfIndex: >= 0, Rings: { IsUnfilled: true, IsAsking: false, TakesPart: true } })
         {
             (_ring, RetryAt) = (null, Instant.Never);
             return;

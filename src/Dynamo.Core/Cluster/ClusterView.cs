@@ -155,6 +155,10 @@ public sealed class ClusterView
     /// <inheritdoc cref="Membership.Departed"/>
     internal ImmutableArray<NodeId> Departed { get; init; } = [];
 
+    /// <summary>The reachable former members whose join is committed; see <see cref="RejoiningVoter"/>.</summary>
+    /// <remarks>They are in neither ring while their join is queued behind another change.</remarks>
+    internal ImmutableArray<NodeId> Rejoining { get; init; } = [];
+
     /// <summary>Returns a view in which the given nodes are also unreachable.</summary>
     public ClusterView Without(IReadOnlyCollection<NodeId> silent) => silent.Count == 0 ? this : new(this, silent);
 

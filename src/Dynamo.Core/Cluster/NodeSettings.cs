@@ -135,6 +135,9 @@ public sealed record NodeSettings
     /// <remarks>Such a node cannot vote on consistent keys. It is null in embedded and simulated clusters.</remarks>
     internal string? UnsyncedSetting { get; init; }
 
+    /// <summary>The nodes in <c>dynamo.node.contacts</c>, or null in a runtime without that setting.</summary>
+    internal IReadOnlyList<NodeId>? Contacts { get; init; }
+
     /// <summary>Keys in one page of a listing, 1..100,000; 1,000 by default.</summary>
     public int ListPageKeys { get; init; } = 1_000;
 }

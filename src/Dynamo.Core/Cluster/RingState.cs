@@ -44,6 +44,18 @@ public sealed record RingState(
     /// <summary>Whether requests are held because the node has no stored state and no peer has responded.</summary>
     public bool IsAsking { get; init; }
 
+    /// <summary>Whether no peer has confirmed the membership. This state has no timeout.</summary>
+    internal bool IsUnconfirmed { get; init; }
+
+    /// <summary>The only initial member, or none if there are several.</summary>
+    internal NodeId SoleFounder { get; init; }
+
+    /// <summary>Whether this node is the <see cref="SoleFounder"/>, and none of its peers is a contact.</summary>
+    internal bool LacksContacts { get; init; }
+
+    /// <summary>Whether this node has started a second cluster, and so no longer communicates with any node.</summary>
+    internal bool HasDiverged { get; init; }
+
     /// <summary>Returns the error message for a request to a node in the <see cref="IsAsking"/> state.</summary>
     public static string AskingSentence(NodeId node) =>
         $"{node} has no stored cluster state and has not yet received it from another member.";
@@ -91,14 +103,22 @@ public sealed record RingState(
     /// <summary>Returns the error for a feature whose protocol level is not active yet, or null if it is.</summary>
     /// <param name="level">The protocol level that introduced the feature.</param>
     /// <param name="message">The start of the message, to which the blocking nodes are appended.</param>
-    internal DynamoError? RequireLevel(int level, string message) =>
-        FormatLevel >= level ? null : new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix);
+    internal DynamoError? RequireLevel(int level, string message)
+    {
+        if (FormatLevel >= level) return null;
+        if (NotServingError is { } notServing) return notServing;
+        return KnowsLevel && SpokenLevel < level
+            ? new(ErrorCode.UpgradeRequired, message + PendingUpgradeSuffix)
+            : new(ErrorCode.Unavailable, "The node has not yet learned the cluster's state" + PendingUpgradeSuffix);
+    }
 
     /// <summary><see cref="Absence"/> as an error, or null if this node serves requests.</summary>
     internal DynamoError? NotServingError => Absence.Length == 0 ? null : new(ErrorCode.Unavailable, Absence);
 
     /// <summary>Returns whether a bucket type that is not active here may exist, because this node is behind.</summary>
-    internal bool MayLackType(string name) => IsAsking || Absence.Length > 0 || CommittedTypes.ContainsKey(name);
+    /// <remarks>Empty nodes that reach only each other confirm the initial ring, but stay at level 0.</remarks>
+    internal bool MayLackType(string name) => IsAsking || IsUnconfirmed || (IsUnfilled && SpokenLevel == 0)
+        || Absence.Length > 0 || CommittedTypes.ContainsKey(name);
 
     /// <summary>The linked remote cluster, or null if there is none or the link is being changed.</summary>
     internal ClusterLink? Link => Settled.Link is { } link && (Next is null || link.Equals(Next.Link)) ? link : null;

@@ -115,6 +115,7 @@ public sealed class Gossip
                 return false;
             case GossipState state when state.ClusterId == _founding.ClusterId:
                 var changed = Merge(state.Properties);
+                if (state.Properties.ContainsKey(ClusterSettings.Bucket)) _refreshRoundsLeft = 0;
                 if (changed) Persist([], effects);
                 if (state.WantsReply) effects.Send(from, State(wantsReply: false));
                 return changed;
@@ -327,12 +328,20 @@ public sealed class Gossip
     // Gossip rounds until an unresponsive peer counts as not started, and until a peer that gossips but ignores the
     // query counts as running the first release.
     private const int RoundsUntilAbsent = 5, RoundsUntilLegacy = 3;
+    private const int MaxRefreshRounds = 30;
     private readonly SortedSet<NodeId> _newPeers = [];
     private readonly SortedDictionary<NodeId, (int First, int Last)> _legacyCandidates = [];
-    private int _round;
+    private int _round, _refreshRoundsLeft;
 
     /// <summary>Whether the cluster's settings are known. A peer sends them after all bucket properties.</summary>
     internal bool HasSettings => Properties.ContainsKey(ClusterSettings.Bucket);
+
+    /// <summary>Whether the node is waiting for a peer's properties, after <see cref="Refresh"/>.</summary>
+    internal bool IsRefreshing => _refreshRoundsLeft > 0;
+
+    /// <summary>Requests all properties, if the node has chosen the settings in the belief that it was new.</summary>
+    /// <remarks>The wait is limited, because the first release ignores the query.</remarks>
+    internal void Refresh() => _refreshRoundsLeft = HasSettings ? MaxRefreshRounds : 0;
 
     private bool IsInitialMember => _founding.Members.Any(member => member.Node == _self);
 
@@ -370,6 +379,12 @@ public sealed class Gossip
 
     private void QuerySettings(Effects effects)
     {
+        if (IsRefreshing)
+        {
+            _refreshRoundsLeft--;
+            foreach (var peer in _peers) effects.Send(peer, new GossipDigest("", QueryMarker));
+        }
+
         if (HasSettings) return;
         _round++;
         if (TryChooseSettings(effects)) return;

@@ -39,6 +39,7 @@ public sealed partial class Membership
     private readonly StoreEpoch _epoch;
     private readonly StoreFill _fill;
     private readonly VoterIdentity _voter;
+    private readonly FounderGuard _founder;
     private GainsHeld? _completedTransfers;
 
     /// <summary>Creates the state machine from the node's stored state.</summary>
@@ -60,6 +61,7 @@ public sealed partial class Membership
         _stateStore = new MembershipStore(writes);
         (History, _statuses, var isKnown) = MembershipStore.Load(self, founding, kept);
         _discovery = new MembershipDiscovery(isKnown);
+        _founder = new FounderGuard(self, History, settings.Contacts, store, writes);
         var storedLevel = store.Cell(LevelCell);
         // After a disk loss, the node may have stored the rings and crashed before it learned the level.
         var beganEmpty = _fill.IsUnfilled && (_epoch.IsNew || store.Cell(UnfilledMetadataName) is not null);
@@ -89,7 +91,7 @@ public sealed partial class Membership
     public Instant Deadline { get; private set; }
 
     /// <summary>The other participants: current, joining and leaving members that are not declared dead.</summary>
-    public IEnumerable<NodeId> Peers => Participants.Where(node => node != _self);
+    public IEnumerable<NodeId> Peers => HasDiverged ? [] : Participants.Where(node => node != _self);
 
     /// <summary>Former members, whose messages are ignored except for membership queries.</summary>
     public IEnumerable<NodeId> Departed =>
@@ -99,6 +101,14 @@ public sealed partial class Membership
     public IEnumerable<Standing> Standings => _statuses.Published.Values;
 
     internal NodeId Self => _self;
+
+    /// <summary>Called when a node that has been running as a new cluster learns that its cluster is older.</summary>
+    internal Action OnRediscovered { get; init; } = static () => { };
+
+    /// <inheritdoc cref="FounderGuard.NotServingReason"/>
+    internal string? FounderError => _founder.NotServingReason;
+
+    private bool HasDiverged => _founder.State == FounderGuard.Phase.Diverged;
 
     /// <inheritdoc cref="ClusterView.VoterId"/>
     internal ulong VoterId => _settings.UnsyncedSetting is null ? _voter.Id : 0;
@@ -193,8 +203,15 @@ public sealed partial class Membership
     internal DynamoError? CommitAlone(MembershipChange change, Effects effects) =>
         AddCommit(MembershipPlan.OfChanges(History, [change], static _ => null, isReachable: null), effects);
 
-    /// <inheritdoc cref="VoterIdentity.AwaitImport"/>
-    internal void AwaitImport() => _voter.AwaitImport();
+    /// <summary>Prepares for a restore, in which the members that the backup lists serve as contacts.</summary>
+    internal void AwaitRestore(INodeStore backup)
+    {
+        _voter.AwaitImport();
+        if (!_founder.IsSoleFounder) return;
+        var backedUp = MembershipStore.Load(_self, History.Founding, backup.Cell(Cell)).History;
+        _founder.Await(backedUp.Fold().Current.Nodes, History, _store);
+        State = ComputeState();
+    }
 
     /// <inheritdoc cref="VoterIdentity.Ensure"/>
     internal void EnsureVoterId(Effects effects)
@@ -220,6 +237,7 @@ public sealed partial class Membership
     /// <summary>Handles gossip or a local progress report; returns whether the ring state changed.</summary>
     public bool OnMessage(NodeId from, Message message, Effects effects)
     {
+        if (HasDiverged) return false;
         switch (message)
         {
             case MembershipDigest digest when FormatLevel.TryRead(digest, out var announcement):
@@ -228,7 +246,7 @@ public sealed partial class Membership
                 if (digest.Digest == Digest)
                     return !_discovery.IsKnown && AcceptsFrom(from) && _discovery.OnLearned() && Advance(effects);
                 // The sender may lack anything, even its whole state. A former member learns of its removal here.
-                effects.Send(from, StateMessage(wantsReply: true, withRing: true));
+                effects.Send(from, ResponseToDigest(from));
                 return false;
             case MembershipState when State.Newcomers.Contains(from) && _level.LacksActiveLevel(from):
                 // The joining node might be unable to read the data that it would be sent.
@@ -268,6 +286,7 @@ public sealed partial class Membership
         _epoch.OnWritten(id, result);
         _fill.OnWritten(id, result);
         _voter.OnWritten(id, result);
+        _founder.OnWritten(id, result);
         if (_level.OnWritten(id, result))
         {
             // Requests may be waiting for the level.
@@ -289,6 +308,7 @@ public sealed partial class Membership
         _fill.OnGossipRound(_level.IsKnown, effects);
         _epoch.OnGossipRound(effects);
         _voter.OnGossipRound();
+        _founder.OnGossipRound(effects);
         if (_stateStore.NeedsRetry) Persist(effects);
         QueryPeers(effects);
         List<NodeId> peers = [.. Peers];
@@ -305,10 +325,35 @@ public sealed partial class Membership
     // A node that is in no ring, or knows only the initial members, accepts any sender: those may all have left.
     private bool AcceptsFrom(NodeId node) => TakesPart(node) || History.Commits.IsEmpty || !TakesPart(_self);
 
+    // An unknown node may be a member of the cluster that this node has forgotten. Releases up to 0.5.0 would merge a
+    // forked history, so the node requests the sender's without revealing its own.
+    private MembershipState ResponseToDigest(NodeId from) => _founder.IsSoleFounder && !History.Fold().Knows(from)
+        ? new(MembershipHistory.Of(History.Founding), [], WantsReply: true, null)
+        : StateMessage(wantsReply: true, withRing: true);
+
     private bool OnPeerState(NodeId from, MembershipState state, Effects effects)
     {
-        var isAccepted = AcceptsFrom(from);
-        var hasLearned = isAccepted && _discovery.OnLearned();
+        switch (HistoryFork.Judge(_self, History, State, state))
+        {
+            case HistoryFork.Verdict.SelfDiverged:
+                _founder.MarkDiverged(effects);
+                return Advance(effects);
+            case HistoryFork.Verdict.SenderDiverged:
+                if (state.WantsReply) effects.Send(from, StateMessage(wantsReply: false, withRing: true));
+                return false;
+        }
+
+        if (History.Commits.IsEmpty && TakesPart(_self) && HistoryFork.IsInUse(state)
+            && !(TakesPart(from) && _fill.IsUnfilled))
+        {
+            // Any refill so far has covered only the initial members.
+            _fill.MarkUnfilled(effects);
+            OnRediscovered();
+        }
+
+        // A node that is waiting to be joined, or has lost its disk, cannot confirm that there are no commits.
+        var isAccepted = state.History.Commits.IsEmpty ? TakesPart(from) : AcceptsFrom(from);
+        var hasLearned = (isAccepted && _discovery.OnLearned()) | _founder.OnHistory(from, state.History);
         // WantsReply marks a response to our digest, which proves that the sender receives our queries.
         if (isAccepted && state.WantsReply) hasLearned |= _level.OnResponseWithoutLevel();
         var changed = (isAccepted || HistoryMerge.Extends(History, state.History, Participants))
@@ -376,6 +421,9 @@ public sealed partial class Membership
     {
         foreach (var peer in _discovery.PeersToQuery(Peers, _random))
             effects.Send(peer, StateMessage(wantsReply: true, withRing: false));
+        // Members respond to a digest even if this node has been removed.
+        foreach (var contact in _founder.Awaited)
+            effects.Send(contact, new MembershipDigest(History.Founding.ClusterId, ~Digest));
         _level.Query(History, State, Peers, effects);
     }
 
@@ -390,7 +438,14 @@ public sealed partial class Membership
         var before = State;
         State = ComputeState();
         var (fold, settled) = (History.Fold(), State.Settled);
-        if (State.IsOver && _epoch.BeginWipe(fold, settled.Number) is { } epoch)
+        if (State.IsOver && VoterId != 0 && State.Newcomers.Contains(_self)
+            && RejoiningVoter.HoldsGroups(_store, settled))
+            State = State with
+            {
+                Absence = $"{_self} is rejoining the cluster, and is handing over its consistent keys before it "
+                    + "discards its old data.",
+            };
+        else if (State.IsOver && _epoch.BeginWipe(fold, settled.Number) is { } epoch)
             effects.StartOver(
                 [_stateStore.Encode(History, _statuses, settled), epoch, StoreFill.Change(isUnfilled: true)]);
         // No node waits for a departed one, and a status published now would be trusted if it rejoined.
@@ -414,13 +469,18 @@ public sealed partial class Membership
     private RingState ComputeState()
     {
         var state = RingPhases.StateOf(History, _statuses, _epoch, _level.IsUnsupported);
+        if (_founder.NotServingReason is { } reason) state = state with { Absence = reason, TakesPart = false };
+        var peers = RingPhases.Participants(History, state).Where(node => node != _self).ToList();
         return state with
         {
             Absence = !IsUnfitToVote || !state.TakesPart ? state.Absence
                 : $"{_self} runs with {_settings.UnsyncedSetting}, but its cluster has consistent bucket types. "
                     + "Restart it with storage that syncs to disk.",
-            IsAsking = (!_discovery.IsKnown || _level.HoldsRequests) && !_discovery.HasTimedOut
-                && RingPhases.Participants(History, state).Any(node => node != _self),
+            IsAsking = (!_discovery.IsKnown || _level.HoldsRequests) && !_discovery.HasTimedOut && peers.Count > 0,
+            IsUnconfirmed = !_discovery.IsKnown && History.Commits.IsEmpty && peers.Count > 0,
+            LacksContacts = _founder.LacksContacts(peers),
+            HasDiverged = HasDiverged,
+            SoleFounder = History.Founding.Members is [var only] ? only.Node : default,
             IsUnfilled = _fill.IsUnfilled,
             FormatLevel = _level.StorageLevel,
             SpokenLevel = _level.WireLevel,

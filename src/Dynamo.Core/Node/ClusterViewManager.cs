@@ -32,6 +32,7 @@ internal sealed class ClusterViewManager : INodeMachine
     private MembershipHistory? _history;
     private RingState? _rings;
     private int _revision = -1;
+    private bool _wasRefreshing;
     private RemoteCluster? _remoteCluster;
     private (PropertyTable Gossiped, ImmutableSortedDictionary<string, ConsistentType> Types, PropertyTable All) _table;
 
@@ -47,6 +48,7 @@ internal sealed class ClusterViewManager : INodeMachine
         {
             NVals = () => _gossip.Buckets.NVals,
             StoreSizes = store.Sizes,
+            OnRediscovered = _gossip.Refresh,
         };
         _requests = new PropertyRequests(_gossip, founding.ClusterId, settings)
         {
@@ -83,7 +85,8 @@ internal sealed class ClusterViewManager : INodeMachine
     // The reason for not serving comes from the membership, else from a rejection by the members, else from the clock.
     private RingState Rings =>
         Membership.State.WithNotServingReason(Rejection ?? "")
-            .WithNotServingReason(_clocks.Verdict.Absence).OrAwaitingProperties(_gossip.HasSettings);
+            .WithNotServingReason(_clocks.Verdict.Absence)
+            .OrAwaitingProperties(_gossip.HasSettings && !_gossip.IsRefreshing);
 
     public void Start(Instant now, Effects effects)
     {
@@ -125,6 +128,9 @@ internal sealed class ClusterViewManager : INodeMachine
                 break;
             case MessageRoom.Membership when message is DurabilityReply reply:
                 foreach (var creation in _creations) creation.OnReply(from, reply);
+                break;
+            case MessageRoom.Membership when message is StoreFilled && _gossip.IsRefreshing:
+                // The report is about the initial ring.
                 break;
             case MessageRoom.Membership:
                 Membership.OnMessage(from, message, effects);
@@ -301,6 +307,8 @@ internal sealed class ClusterViewManager : INodeMachine
     {
         UpdatePeers();
         var buckets = EffectiveProperties();
+        if (_wasRefreshing != _gossip.IsRefreshing) _revision = -1;
+        _wasRefreshing = _gossip.IsRefreshing;
         if (_revision == _detector.Revision && View is { } view && ReferenceEquals(view.Buckets, buckets)
             && view.Clock == _clocks.Verdict && view.Ways == _clocks.Ways && view.VoterId == Membership.VoterId) return;
         _revision = _detector.Revision;
@@ -315,6 +323,8 @@ internal sealed class ClusterViewManager : INodeMachine
             RemoteCluster = rings.Link is { } link && _remoteCluster?.Link.Id == link.Id ? _remoteCluster : null,
             Peers = Peers,
             Departed = [.. Membership.Departed],
+            Rejoining = [.. rings.Newcomers.Where(node => _detector.IsReachable(node)
+                && Membership.History.Fold().JoinsAndDeparturesOf(node).Any(static entry => !entry.IsJoin))],
         };
         effects.Publish(View);
     }

@@ -27,11 +27,11 @@ internal sealed class NodeMachines(
     public required Func<TimeSpan> MonotonicTime { private get; init; }
 
     /// <exception cref="StoreFailedException">The node's metadata cannot be read.</exception>
-    public ClusterViewManager CreateViewManager(bool isRestoring)
+    public ClusterViewManager CreateViewManager(INodeStore? backup)
     {
         store.SetPartitionCount(founding.PartitionCount);
         var manager = new ClusterViewManager(self, founding, store, settings, entropy);
-        if (isRestoring) manager.Membership.AwaitImport();
+        if (backup is not null) manager.Membership.AwaitRestore(backup);
         return manager;
     }
 

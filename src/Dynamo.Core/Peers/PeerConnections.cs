@@ -6,6 +6,7 @@ namespace Dynamo.Core;
 /// <remarks>
 /// Nodes exchange a <see cref="PeerHello"/> every <see cref="HelloEvery"/>. A message is accepted only from the current
 /// process of a known node of this cluster. A rejected hello gets a response, so that both nodes log the reason.
+/// An unknown node with the cluster key may send only the membership, of which this node may have lost its copy.
 /// </remarks>
 /// <param name="self">This node.</param>
 /// <param name="ownAddress">The address of this node's actor system.</param>
@@ -18,6 +19,7 @@ internal sealed class PeerConnections(
     NodeSettings settings)
 {
     public static readonly TimeSpan HelloEvery = TimeSpan.FromSeconds(2);
+    private const int MaxUnknownNodes = 16;
     private static readonly TimeSpan RedirectTimeout = HelloEvery * 3;
     private readonly TimeSpan _reportEvery = settings.PingEvery / 4;
     private readonly HandshakeTracker _handshakes = new(self);
@@ -25,10 +27,14 @@ internal sealed class PeerConnections(
 
     // Former members may query their membership status; all their other messages are dropped.
     private readonly SortedDictionary<NodeId, PeerState> _departed = [];
+    private readonly SortedDictionary<NodeId, PeerState> _unknown = [];
     private IReadOnlyList<NodeId>? _members;
     private string? _reportedRejection;
 
     public required ClusterKeys Keys { get; set; }
+
+    /// <summary>Whether to send no hellos, which would make the members route requests to this node.</summary>
+    public bool HasDiverged { get; set; }
 
     /// <summary>The other members, and the seed nodes.</summary>
     public IEnumerable<PeerState> Peers => _peers.Values;
@@ -44,8 +50,8 @@ internal sealed class PeerConnections(
         .Where(peer => peer is { IsIdentified: true, IsRedirected: false } && addresses.IsUnconfigured(peer.Node))
         .Select(static peer => KeyValuePair.Create(peer.Node, peer.Address))];
 
-    /// <summary>Returns a member, seed node or former member; null for any other node.</summary>
-    public PeerState? Find(NodeId node) => _peers.GetValueOrDefault(node) ?? _departed.GetValueOrDefault(node);
+    /// <summary>Returns a member, seed node, former member or recent unknown sender; otherwise null.</summary>
+    public PeerState? Find(NodeId node) => FindKnown(node) ?? _unknown.GetValueOrDefault(node);
 
     /// <summary>Sets the other members, and the former ones.</summary>
     public void OnMembers(IReadOnlyList<NodeId> members, IReadOnlyList<NodeId> departed, List<PeerEffect> effects)
@@ -80,7 +86,7 @@ internal sealed class PeerConnections(
     public void OnTime(Instant now, List<PeerEffect> effects)
     {
         foreach (var peer in _peers.Values) RetryWrongAddress(peer, now, effects);
-        if (_handshakes.ShouldSendHello(now))
+        if (!HasDiverged && _handshakes.ShouldSendHello(now))
             foreach (var peer in _peers.Values) effects.Add(HelloFor(peer, wantsReply: IsQuiet, now));
         var hasBecomeQuiet = _handshakes.OnTime(now);
         ReportAcceptanceChange(now, effects);
@@ -90,7 +96,7 @@ internal sealed class PeerConnections(
     /// <summary>Checks the header of a frame or hello. Returns the sender, or null to drop the input.</summary>
     public PeerState? OnHeader(in PeerFrameHeader header, bool isHello, Instant now, List<PeerEffect> effects)
     {
-        var peer = Find(header.Node);
+        var peer = FindKnown(header.Node);
         PeerRejection rejection;
         var isListed = true;
         if (!Keys.Accepts(header.ClusterHash))
@@ -101,6 +107,7 @@ internal sealed class PeerConnections(
         else if (header.Node == self) rejection = new(PeerRejectionCode.SameName);
         else if (peer is null)
         {
+            if (!isHello) return AcceptUnknown(header, now, effects);
             rejection = new(PeerRejectionCode.NotAMember);
             // A node that is waiting to be joined is harmless.
             isListed = false;
@@ -242,6 +249,28 @@ internal sealed class PeerConnections(
         else if (!peer.HasWrongConnection) return;
         peer.HasWrongConnection = false;
         effects.Add(new Disconnect(peer.Address));
+    }
+
+    private PeerState? FindKnown(NodeId node) => _peers.GetValueOrDefault(node) ?? _departed.GetValueOrDefault(node);
+
+    // The address is kept only to respond. The sender does not become the holder of the name.
+    private PeerState AcceptUnknown(in PeerFrameHeader header, Instant now, List<PeerEffect> effects)
+    {
+        if (!_unknown.TryGetValue(header.Node, out var peer))
+        {
+            if (_unknown.Count == MaxUnknownNodes)
+                _unknown.Remove(_unknown.Values.MinBy(static other => other.LastMessageAt.Microseconds)!.Node);
+            _unknown.Add(header.Node, peer = NewPeer(header.Node));
+            peer.IsContact = true;
+        }
+
+        if (!peer.IsAt(header.AddressUtf8))
+        {
+            peer.MoveTo(header.Address);
+            effects.Add(new PublishPeers());
+        }
+
+        return Accept(peer, now, effects);
     }
 
     private PeerState NewPeer(NodeId node) => new(node, settings.PingEvery * settings.SuspectAfter, HelloEvery * 3);

@@ -65,6 +65,7 @@ public sealed class FenceGate : INodeMachine
     /// <summary>Returns whether to accept a message. A sender with an outdated token is sent the current one.</summary>
     public bool Admits(NodeId from, Message message, Effects effects)
     {
+        if (MayBelongToFork(from, message)) return false;
         if (from == _self || !message.Describe().Has(MessageTraits.Fenced)) return true;
         // A joining node may be a former member that still holds values that have been reaped.
         if (message is ReplicaPut && _view?.Rings?.Newcomers.Contains(from) == true) return false;
@@ -76,6 +77,13 @@ public sealed class FenceGate : INodeMachine
         if (write.Rejection() is { } rejection) effects.Send(from, rejection);
         return false;
     }
+
+    // Until a node has acknowledged its first join, it may be a member of a cluster that this node has forgotten (see
+    // FounderGuard), whose consensus groups have the same names as this node's.
+    private bool MayBelongToFork(NodeId from, Message message) =>
+        _view is { Rings: { Newcomers.IsEmpty: false } rings } && rings.SoleFounder == _self && from != _self
+        && rings.Newcomers.Contains(from) && !_view.Rejoining.Contains(from)
+        && message is not (VoterProbe or VoterProbeReply) && message.Describe().Destination == MessageRoom.Consensus;
 
     private void AnnounceTo(RemoteCluster remote, Effects effects)
     {

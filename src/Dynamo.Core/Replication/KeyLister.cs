@@ -192,7 +192,8 @@ internal sealed class PageReader(NodeId self, INodeStore store, NodeSettings set
                 break;
             default:
                 var list = (ListPage)message;
-                effects.Send(from, groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys)));
+                var listed = groups.Complete(list, KeyLister.Answer(store, list, settings.ListPageKeys));
+                effects.Send(from, HintSurvey.WithContacts(listed, list, LatestView()));
                 break;
         }
 

@@ -127,7 +127,8 @@ internal sealed class InFlightSafetySurvey(CoordinatingNode node, RequestOrigin 
 
     // The view does not track nodes that have left both rings.
     private bool IsReachable(NodeId member) =>
-        member == Node.Self || Node.View!.IsReachable(member) || Node.View.Rings?.Leaving.Contains(member) == true;
+        member == Node.Self || Node.View!.IsReachable(member) || Node.View.Rings?.Leaving.Contains(member) == true
+        || Node.View.Rejoining.Contains(member);
 
     // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
     private bool NoteLosses()

@@ -15,7 +15,10 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private const int MinVoters = 3;
 
     private readonly Ring _ring = GroupConfiguration.TargetRingOf(view).Ring;
-    private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [];
+    private readonly SortedSet<NodeId> _refilling = [], _withHints = [], _unconfirmed = [], _withoutContacts = [];
+
+    // The former members on which lost groups depend.
+    private readonly SortedSet<NodeId> _removedVoters = [];
     private readonly Dictionary<(Kind Kind, string Type, NodeId Node), int> _groupCounts = [];
 
     /// <summary>The members that have failed to respond to some request of the survey.</summary>
@@ -26,6 +29,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     {
         if (reply.Failed || !HintSurvey.TryRead(reply, _withHints)) Unknown.Add(node);
         if (reply.IsUnfilled) _refilling.Add(node);
+        if (HintSurvey.LacksContacts(reply)) _withoutContacts.Add(node);
     }
 
     /// <summary>Adds a group. <paramref name="isLost"/> means that two successive surveys found it lost.</summary>
@@ -41,6 +45,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             return;
         }
 
+        if (isLost) _removedVoters.UnionWith(group.Latest.Nodes.Union(group.Latest.Sources).Intersect(view.Departed));
+
         // Without a majority's word, a member that has not responded may know a later configuration. A loss is then
         // not certain, which is reason enough for a warning, but not for advising anyone to accept it.
         if (Unknown.Count > 0) _unconfirmed.UnionWith(owners);
@@ -54,7 +60,13 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         if (2 * Unknown.Count >= members.Length) _unconfirmed.UnionWith(members);
         var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem)).Concat(ClusterProblems(current))
             .OrderBy(static p => p.Kind).ThenBy(static p => p.Node).ThenBy(static p => p.Type, StringComparer.Ordinal);
-        return new SafetyReport(members, [.. problems], [.. _unconfirmed]);
+        var founder = view.Rings?.SoleFounder ?? default;
+        var isUnchecked = members.Length > 1
+            && (Unknown.Any(node => node == founder) || view.SpokenLevel < HintSurvey.ContactsLevel);
+        return new SafetyReport(members, [.. problems], [.. _unconfirmed])
+        {
+            UncheckedFounder = isUnchecked ? founder : default,
+        };
     }
 
     /// <summary>Returns the report of a node that is not a member, and that the members would therefore ignore.</summary>
@@ -79,11 +91,21 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                     "Start it if it is down. Otherwise it may be starting or overloaded.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
+            if (_withoutContacts.Contains(node))
+                yield return Of(
+                    Kind.NoContacts, "is the only initial member, and would start a new cluster if it lost its disk.",
+                    "List the other members in its dynamo.node.contacts, and restart it with its data after "
+                        + $"'dynamo wait safe-to-stop {node} --allow-downtime'.");
 
             SafetyProblem Of(Kind kind, string predicate, string remedy) =>
                 new(kind, $"{node} {predicate}", remedy) { Node = node };
         }
     }
+
+    private string RecoveryAdvice => _removedVoters.Count == 0
+        ? "If the missing nodes still have their original disks, start them with those."
+        : $"If the removed nodes ({string.Join(", ", _removedVoters)}) still have their disks, start them with those, "
+            + "run 'dynamo cluster join NODE' for each, and commit, which recovers these keys.";
 
     private SafetyProblem GroupProblem(KeyValuePair<(Kind Kind, string Type, NodeId Node), int> entry)
     {
@@ -93,7 +115,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         {
             Kind.MajorityLost => (
                 $"The consistent type {type} has lost its majority in {partitions}, whose keys are unavailable.",
-                "If the missing nodes still have their original disks, start them with those. Otherwise run "
+                $"{RecoveryAdvice} Otherwise run "
                     + $"'dynamo bucket-type accept-loss {type} --confirm', which can lose acknowledged writes."),
             Kind.NoMajority => (
                 $"The consistent type {type} has no active majority in {partitions}, whose keys may be unavailable.",

@@ -24,6 +24,9 @@ internal sealed record SafetyReport(
     /// <summary>The surveying node if it has left the cluster or not joined it yet, otherwise none.</summary>
     public NodeId Outsider { get; init; }
 
+    /// <summary>The only initial member if it could not report whether it has contacts, otherwise none.</summary>
+    public NodeId UncheckedFounder { get; init; }
+
     public override bool IsSuccess => true;
 
     public override string Sentence =>
@@ -31,17 +34,24 @@ internal sealed record SafetyReport(
 
     /// <summary>Returns the reasons why a member may lack data; none if it has its data.</summary>
     public IEnumerable<SafetyProblem> ObstaclesToData(NodeId node) => Problems.Where(problem =>
-        problem.Node == node || problem.Kind == SafetyProblemKind.Unverified
+        (problem.Node == node && problem.Kind != SafetyProblemKind.NoContacts)
+        || problem.Kind == SafetyProblemKind.Unverified
         || (problem.Kind == SafetyProblemKind.Unresponsive && Unconfirmed.Contains(node)));
 
     /// <summary>Returns the reasons not to stop a node or replace its disk; none if that is safe.</summary>
     /// <param name="node">
-    /// The node, or none for any one node. Its own state is irrelevant, because the others must manage without it.
+    /// The node, or none for any one node. Its own data is irrelevant, because the others must manage without it.
     /// </param>
-    /// <param name="allowDowntime">Whether to ignore data that has too few replicas to ever spare a node.</param>
+    /// <param name="allowDowntime">
+    /// Whether the node keeps its disk, and data that has too few replicas to ever spare a node may be unavailable.
+    /// </param>
     public IEnumerable<SafetyProblem> ObstaclesToStop(NodeId node = default, bool allowDowntime = false) =>
-        !node.IsNone && node == Outsider ? [] : Problems.Where(problem => (node.IsNone || problem.Node != node)
-            && !(allowDowntime && problem.Kind == SafetyProblemKind.NoRedundancy));
+        !node.IsNone && node == Outsider ? [] : Problems.Where(problem => problem.Kind switch
+        {
+            SafetyProblemKind.NoRedundancy => !allowDowntime,
+            SafetyProblemKind.NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
+            _ => node.IsNone || problem.Node != node,
+        });
 }
 
 /// <summary>A finding of a <see cref="SafetyReport"/>.</summary>
@@ -89,6 +99,9 @@ internal enum SafetyProblemKind
 
     /// <summary>A membership change is in progress.</summary>
     RingChanging,
+
+    /// <summary>The only initial member would start a new cluster if it lost its disk.</summary>
+    NoContacts,
 
     /// <summary>Some data has too few replicas to spare one, however long the operator waits.</summary>
     NoRedundancy,

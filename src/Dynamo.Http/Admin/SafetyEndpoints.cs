@@ -45,7 +45,11 @@ internal static class SafetyEndpoints
             return HttpResponses.Error(ctx, 400, error);
         return Check(ctx, (report, node) => (
             report.ObstaclesToStop(node, allowDowntime == true),
-            $"It is safe to stop {(node.IsNone ? "any one node" : node.Name)}."));
+            $"It is safe to stop {(node.IsNone ? "any one node" : node.Name)}.{Caution(report, node)}"));
+
+        static string Caution(SafetyReport report, NodeId node) => node.IsNone || node != report.UncheckedFounder ? ""
+            : " It is the only initial member: start it with an empty data directory only if it runs version 0.6.0 or "
+                + "later and its dynamo.node.contacts lists the other members.";
     }
 
     /// <summary>Returns a warning for each consistent type that would be left without a majority by a plan.</summary>

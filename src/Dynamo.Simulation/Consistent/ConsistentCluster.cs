@@ -33,6 +33,7 @@ internal sealed class ConsistentCluster
     {
         _simulator.StartAll();
         _simulator.Run(Second);
+        if (_simulator.Growth.Run(_simulator) is { } stuck) return stuck;
         if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {Groups.Describe()}.";
         _faults.Start();
         Rollback.Start();
@@ -65,7 +66,8 @@ internal sealed class ConsistentCluster
     // The network may already be losing messages, so the request is repeated.
     private bool CreateType() => _simulator.Poll(() =>
     {
-        if (_simulator.Nodes.All(static node => node.Machine?.View?.ConsistentTypes.Count > 0)) return Groups.AreSettled;
+        if (_simulator.Present.All(static node => node.Machine?.View?.ConsistentTypes.Count > 0))
+            return Groups.AreSettled;
         var properties = new BucketProperties { Consistent = true, NVal = Environment.ConsistentNVal };
         _simulator.SetProperties(_simulator.Nodes[0], TypedBucket.OfType(ConsistentWorkload.BucketType), properties);
         return false;

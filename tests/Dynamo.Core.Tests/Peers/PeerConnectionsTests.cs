@@ -37,10 +37,9 @@ public sealed class PeerConnectionsTests
     }
 
     [Theory]
-    [InlineData("b", "other", nameof(PeerRejectionCode.OtherCluster), true)]
-    [InlineData("a", "key", nameof(PeerRejectionCode.SameName), true)]
-    [InlineData("z", "key", nameof(PeerRejectionCode.NotAMember), false)]
-    public void A_rejected_hello_gets_a_response_and_a_rejected_frame_does_not(string node, string key, string code, bool isListed)
+    [InlineData("b", "other", nameof(PeerRejectionCode.OtherCluster))]
+    [InlineData("a", "key", nameof(PeerRejectionCode.SameName))]
+    public void A_rejected_hello_gets_a_response_and_a_rejected_frame_does_not(string node, string key, string code)
     {
         var rejection = new PeerRejection(Enum.Parse<PeerRejectionCode>(code));
         var log = new LogRejectedPeer($"{node} at x:1", rejection);
@@ -49,7 +48,7 @@ public sealed class PeerConnectionsTests
         Assert.Empty(_peers.RejectedPeers);
         Assert.Null(Receive(new NodeId(node), "x:1", key: key));
         Expect(new SendRejection("x:1", rejection), log);
-        Assert.Equal(isListed ? 1 : 0, _peers.RejectedPeers.Count);
+        Assert.Single(_peers.RejectedPeers);
         _now += TimeSpan.FromSeconds(41);
         _peers.OnTime(_now, _effects);
         Assert.Empty(_peers.RejectedPeers);
@@ -252,6 +251,40 @@ public sealed class PeerConnectionsTests
         _peers.OnMembers([C], [B], _effects);
         Assert.False(_peers.OnHello(Connect(B, "b:1"), Hello(hearsYou: true), _now, _effects));
         Assert.Null(_peers.Find(D));
+    }
+
+    [Fact]
+    public void An_unknown_node_may_send_the_membership_only_with_the_cluster_key()
+    {
+        var unknown = new NodeId("e");
+        Assert.Null(Receive(unknown, "e:1", key: "other", isHello: false));
+        Assert.Null(_peers.Find(unknown));
+
+        var peer = Receive(unknown, "e:1", isHello: false);
+        Assert.True(peer is { IsContact: true, IsMember: false, Address: "e:1" });
+        Assert.Same(peer, _peers.Find(unknown));
+
+        _effects.Clear();
+        Assert.Null(Receive(unknown, "e:1"));
+        var rejection = new PeerRejection(PeerRejectionCode.NotAMember);
+        Expect(new SendRejection("e:1", rejection), new LogRejectedPeer("e at e:1", rejection));
+        Assert.Empty(_peers.RejectedPeers);
+
+        _peers.OnMembers([B, unknown], [], _effects);
+        Assert.True(Receive(unknown, "e:1") is { IsMember: true, Address: "e:1" });
+    }
+
+    [Fact]
+    public void Only_the_latest_unknown_nodes_are_remembered()
+    {
+        NodeId[] unknown = [.. Enumerable.Range(0, 100).Select(static i => new NodeId($"x{i}"))];
+        foreach (var node in unknown)
+        {
+            _now += TimeSpan.FromSeconds(1);
+            Receive(node, "x:1", isHello: false);
+        }
+
+        Assert.Equal(unknown[^16..], unknown.Where(node => _peers.Find(node) is not null));
     }
 
     private static PeerHello Hello(bool hearsYou) => new("process", "", "", WantsReply: false, hearsYou, []);

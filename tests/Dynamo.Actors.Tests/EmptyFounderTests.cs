@@ -1,0 +1,36 @@
+using Dynamo.Actors.Testing;
+using Dynamo.Core;
+using static Dynamo.Actors.Testing.LoopbackCluster;
+using static Dynamo.Actors.Tests.Requests;
+
+namespace Dynamo.Actors.Tests;
+
+/// <summary>An initial member returns with an empty disk, and is contacted only by nodes unknown to it.</summary>
+public sealed class EmptyFounderTests
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task It_learns_the_membership_and_refills(int initialMembers)
+    {
+        await using var cluster = WithJoiners(initialMembers, 1);
+        var (later, origin) = (initialMembers + 1, new ChangeOrigin(Name(1), "test", default));
+        await cluster.StartAll();
+        Assert.IsType<Stored>(await cluster[1].Execute(Put(Key.Of("b", "k"), "text")));
+        if (initialMembers == 2) await cluster.Kill(2);
+        await cluster.Start(later);
+        MembershipChange change = initialMembers == 1
+            ? new MembershipChange.Join(new RingMember(Name(later)), origin)
+            : new MembershipChange.Replace(Name(2), Name(later), origin);
+        await MembershipTests.Commit(cluster[1], change, force: true);
+        await Eventually("the change has settled", () => HasData(1) && HasData(later));
+
+        await cluster.Kill(1);
+        cluster.Wipe(1);
+        await cluster.Start(1);
+        await Eventually("node1 has refilled", () => HasData(1));
+        Assert.Equal(1, cluster.StoreOf(1).Counts().Records);
+
+        bool HasData(int node) => cluster[node].View.Rings is { Settled.Number: 1, IsUnfilled: false, Absence: "" };
+    }
+}
