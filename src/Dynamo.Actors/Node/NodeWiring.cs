@@ -25,7 +25,7 @@ internal sealed class NodeWiring : IMailboxes
         _initialRing = Founding.ToRing();
         Replicas = new ReplicaDirectory(_initialRing.PartitionCount);
         Requests = new RequestLimiter(this);
-        Machines = new NodeMachines(Self, Founding, store, Settings, Entropy)
+        Machines = new NodeMachines(Self, Founding, store, Settings with { Contacts = Options.Contacts }, Entropy)
         {
             View = () => State.View,
             BackgroundShare = () => State.BackgroundShare,

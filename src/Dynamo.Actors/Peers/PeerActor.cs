@@ -119,6 +119,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
                 // The gate needs the view first, to know from which peers records are not accepted yet.
                 _gate.OnView(view, _gateEffects);
                 ApplyGateEffects();
+                _connections.HasDiverged = view.Rings is { HasDiverged: true };
                 _connections.OnMembers(view.Peers, view.Departed, _peerEffects);
                 _peersToFlush.RemoveAll(peer => _connections.Find(peer.Node) != peer);
                 break;

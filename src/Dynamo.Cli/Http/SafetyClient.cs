@@ -69,7 +69,8 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
             else if (Stopwatch.GetElapsedTime(lastVerified) < SettlingTime) continue;
 
             if (problems is null || problems.Any(static problem => problem.NeedsOperator)
-                || problems.All(static problem => problem.Is(SafetyProblemKind.NoRedundancy))
+                || problems.All(static problem =>
+                    problem.Is(SafetyProblemKind.NoRedundancy) || problem.Is(SafetyProblemKind.NoContacts))
                 || Stopwatch.GetElapsedTime(started) >= SettlingTime) return problems;
         }
     }

@@ -161,7 +161,8 @@ internal sealed class ConsensusNode
 
     /// <summary>Returns whether to send to a node. The view does not track nodes that have left both rings.</summary>
     public bool IsReachable(NodeId node) =>
-        node == Self || View.IsReachable(node) || View.Rings?.Leaving.Contains(node) == true;
+        node == Self || View.IsReachable(node) || View.Rings?.Leaving.Contains(node) == true
+        || View.Rejoining.Contains(node);
 
     public bool ReachesMajority(GroupConfiguration configuration)
     {

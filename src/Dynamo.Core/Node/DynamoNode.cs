@@ -52,7 +52,7 @@ public sealed partial class DynamoNode
         };
         _router = new MailboxRouter(this);
         _gate = Add(_fenceGate = _machines.CreateFenceGate());
-        _ring = Add(_viewManager = _machines.CreateViewManager(isRestoring: backup is not null));
+        _ring = Add(_viewManager = _machines.CreateViewManager(backup));
         _coordinator = Add(_requestCoordinator = _machines.CreateCoordinator(contexts));
         _sync = Add(_syncWorker = _machines.CreateSyncWorker(backup, () => contexts));
         _rehoming = Add(_machines.CreateHintRehoming());

@@ -16,7 +16,8 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
     {
         foreach (var (peer, probe) in _peers.ToArray())
         {
-            if (node.IsReachable(peer)) continue;
+            // A node that has rejoined has wiped its store, so the id that it reported before must not be proposed.
+            if (node.IsReachable(peer) && probe.IsRejoining == node.View.Rejoining.Contains(peer)) continue;
             probe.Stop();
             _peers.Remove(peer);
             node.Send(node.Self, new VoterRestarted(peer));
@@ -54,6 +55,8 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
         private int _repeats;
 
         public ulong Session => session;
+
+        public bool IsRejoining { get; } = node.View.Rejoining.Contains(peer);
 
         public ulong? VoterId { get; private set; }
 
