@@ -345,6 +345,13 @@ public sealed partial class RandomOperationsTests(ITestOutputHelper output)
             .Reverse().Take(limit);
         Assert.True(
             reversed.SequenceEqual(engine.ScanIndexDescending(descending, limit)), $"{where}: index {descending}");
+        foreach (var (scanned, page) in new[] { (range, rows.Take(limit)), (descending, reversed) })
+        {
+            Assert.Equal(
+                page.Select(static row => (row.Place, row.Partition)),
+                engine.ScanTerms(scanned, limit).Select(static row => (row.Place, row.Partition)));
+        }
+
         if (rows.Count > 0) Count("index row");
         if (rows.Count > limit) Count("page of an index ends within");
         if (rows.Exists(row => Key.TryIn(range.Bucket, row.Place.Name.Span, out var key) && model.IsQueued(row.Partition, key))) Count("index row of a queued record");

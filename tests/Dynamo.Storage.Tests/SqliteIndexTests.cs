@@ -145,6 +145,20 @@ public sealed class SqliteIndexTests : IDisposable
         Assert.DoesNotContain(steps, static step => step.Contains("SCAN ", StringComparison.Ordinal) || step.Contains("TEMP", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(IndexTable.TermsSql, "(t,n)>(?,?) AND t<?")]
+    [InlineData(IndexTable.DescendingTermsSql, "t>? AND (t,n)<(?,?)")]
+    public void A_scan_of_terms_seeks_to_its_first_row_and_does_not_sort(string sql, string bounds)
+    {
+        Fill();
+        using var connection = new Connection(_folder.Database, _folder.Options, readOnly: true);
+        using var plan = new Statement(connection.Handle, "EXPLAIN QUERY PLAN " + sql);
+        var steps = new List<string>();
+        while (plan.Step()) steps.Add(plan.Text(3));
+        Assert.Equal($"SEARCH term USING PRIMARY KEY (f=? AND {bounds})", steps[0]);
+        Assert.DoesNotContain(steps, static step => step.Contains("TEMP", StringComparison.Ordinal));
+    }
+
     private static StoredRecord Coloured(ulong number, string colour, int length = 5) =>
         Siblings(number, (new Value { Body = new byte[length] }.WithIndex("colour_bin", colour), 0));
 

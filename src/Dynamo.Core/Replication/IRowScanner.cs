@@ -9,6 +9,9 @@ internal interface IRowScanner
 
     /// <inheritdoc cref="RowScans.ScanBetween"/>
     List<(Key Key, StoredRecord? Stored)> ScanBetween(PartitionId partition, RowBounds bounds, int limit, int? valueBytes);
+
+    /// <inheritdoc cref="RowScans.ScanTerms"/>
+    IReadOnlyList<IndexRow> ScanTerms(IndexRange range, int limit);
 }
 
 /// <summary>The exclusive bounds of a scan within one bucket.</summary>
@@ -35,6 +38,13 @@ internal static class RowScans
         store is IRowScanner scanner
             ? scanner.ScanAll(partition, after, limit, valueBytes)
             : [.. store.ScanKeys(partition, null, after, limit).Select(static row => (row.Key, (StoredRecord?)null))];
+
+    /// <summary>Returns index rows in a range's direction, without reading their records if that is cheaper.</summary>
+    /// <remarks>Only a row's place and partition are set. After corruption its record may lack the term.</remarks>
+    public static IReadOnlyList<IndexRow> ScanTerms(this INodeStore store, IndexRange range, int limit) =>
+        store is IRowScanner scanner ? scanner.ScanTerms(range, limit)
+        : range.IsDescending ? store.ScanIndexDescending(range, limit)
+        : store.ScanIndex(range, limit);
 
     /// <summary>Returns the keys within some bounds in order, each with its record, or null if it must be read singly.</summary>
     /// <remarks>

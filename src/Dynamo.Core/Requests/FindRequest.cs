@@ -70,9 +70,15 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
 /// <param name="Last">Whether this is the final page.</param>
 public sealed record Matches(ImmutableArray<IndexPlace> Places, bool Last) : Outcome
 {
+    /// <summary>The candidates' values, as far as the query has read them. This is not serialized.</summary>
+    internal ImmutableArray<Value?> Values { private get; init; } = [];
+
     public override bool IsSuccess => true;
 
     public override string Sentence => $"{Places.Length} matches.";
+
+    /// <summary>Returns a candidate's linearizably read value, or null if the caller must read its key.</summary>
+    internal Value? ValueAt(int index) => Values.IsEmpty ? null : Values[index];
 
     public bool Equals(Matches? other) => other is not null && Last == other.Last && Places.AsSpan().SequenceEqual(other.Places.AsSpan());
 

@@ -2,8 +2,8 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Reads the items of a secondary index for one call.</summary>
 /// <remarks>
-/// The nodes' local indexes only supply candidates. Each item is then read linearizably and checked against its term,
-/// so a result never contains an outdated item, or one from a write that was not chosen.
+/// The nodes' local indexes only supply candidates. Each item is read linearizably, by the query itself if its voters
+/// agree, and checked against its term. A result thus never has an outdated item, or a write that was not chosen.
 /// </remarks>
 internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefinition index, bool isConsistent)
     : IItemSource
@@ -56,14 +56,16 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
             var pageSize = Math.Min(wanted, FindRequest.MaxPageSize);
             var page = await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition)
                 .ConfigureAwait(false);
-            foreach (var places in page.Places.Chunk(ParallelReads))
+            var readAhead = new Queue<StoredItem?>();
+            for (var i = 0; i < page.Places.Length; i++)
             {
-                foreach (var item in await Task.WhenAll(places.Select(ReadIfAt)).ConfigureAwait(false))
-                {
-                    if (item is null) continue;
-                    wanted--;
-                    yield return item;
-                }
+                var value = page.ValueAt(i);
+                if (value is null && readAhead.Count == 0)
+                    readAhead = new Queue<StoredItem?>(await ReadMissing(page, i).ConfigureAwait(false));
+                var item = value is null ? readAhead.Dequeue()?.Item : StoredItem.Decode(value);
+                if (item is null || !IsAt(item, page.Places[i])) continue;
+                wanted--;
+                yield return item;
             }
 
             if (page.Last) yield break;
@@ -74,13 +76,14 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
         }
     }
 
+    // Reads the next candidates that came without a value.
+    private Task<StoredItem?[]> ReadMissing(Matches page, int first) => Task.WhenAll(
+        page.Places.Where((_, i) => i >= first && page.ValueAt(i) is null).Take(ParallelReads)
+            .Select(place => call.Items.Read(Candidates.KeyOf(table, place), call.Remaining)));
+
     // An item that has moved within the index is returned at its new position only, which keeps the order.
-    private async Task<Item?> ReadIfAt(IndexPlace place)
-    {
-        var key = Candidates.KeyOf(table, place);
-        if (await call.Items.Read(key, call.Remaining).ConfigureAwait(false) is not { Item: var item }) return null;
-        return IndexTerms.TermOf(index, item) is { } term && place.Term.Span.SequenceEqual(term) ? item : null;
-    }
+    private bool IsAt(Item item, IndexPlace place) =>
+        IndexTerms.TermOf(index, item) is { } term && place.Term.Span.SequenceEqual(term);
 
     // No set of index rows is enough for a consistent query: they do not show a committed intent, and an item can move
     // between the reading of its row and of its value. So all items of the partition key are read, each exactly once.

@@ -31,11 +31,24 @@ internal sealed class IndexTable(Connection connection)
         ORDER BY t DESC, term.n DESC, term.p DESC
         """;
 
+    /// <summary>The rows of <see cref="ScanSql"/> without their records.</summary>
+    internal const string TermsSql = """
+        SELECT t, n, p FROM term
+        WHERE f = (SELECT id FROM field WHERE b = ?1 AND name = ?2) AND (t, n) > (?3, ?4) AND t <= ?5 ORDER BY t, n, p
+        """;
+
+    /// <summary>The rows of <see cref="DescendingScanSql"/> without their records.</summary>
+    internal const string DescendingTermsSql = """
+        SELECT t, n, p FROM term
+        WHERE f = (SELECT id FROM field WHERE b = ?1 AND name = ?2) AND (t, n) < (?3, ?4) AND t >= ?5
+        ORDER BY t DESC, n DESC, p DESC
+        """;
+
     // Clients choose field names, so the cache must be bounded.
     private const int MaxCachedFields = 4096;
 
     private readonly Dictionary<(string Bucket, string Name), long> _fields = [];
-    private Statement? _scan, _descendingScan, _findTerm, _put, _remove, _field, _addField;
+    private Statement? _scan, _descendingScan, _terms, _descendingTerms, _findTerm, _put, _remove, _field, _addField;
 
     /// <summary>Returns whether the checksums of all fields are valid.</summary>
     public static bool HasIntactFields(Connection connection)
@@ -98,9 +111,7 @@ internal sealed class IndexTable(Connection connection)
         var rows = range.IsDescending
             ? _descendingScan ??= connection.Prepare(DescendingScanSql)
             : _scan ??= connection.Prepare(ScanSql);
-        var (start, end) = range.IsDescending ? (range.UpperLimit, range.From) : (range.LowerLimit, range.To);
-        rows.Bind(1, bucket).Bind(2, Encoding.UTF8.GetBytes(range.Field))
-            .Bind(3, start.Term.Span).Bind(4, start.Name.Span).Bind(5, end.Span);
+        BindRange(rows, bucket, range);
         using var reset = rows.ResetOnExit();
         while (rows.Step())
         {
@@ -109,6 +120,29 @@ internal sealed class IndexTable(Connection connection)
             if (Key.TryRead(bucket, place.Name.Span, out var key) && RowOf(rows, range.Field, place, partition, key) is { } row) yield return (key, row);
             else damaged.Add(new OrphanedTerm(bucket, rows.Number(9), place, rows.Number(2)));
         }
+    }
+
+    /// <summary>Returns the committed rows of a range in order, without checking them against their records.</summary>
+    public IEnumerable<(Key Key, IndexRow Row)> ScanTerms(byte[] bucket, IndexRange range)
+    {
+        var rows = range.IsDescending
+            ? _descendingTerms ??= connection.Prepare(DescendingTermsSql)
+            : _terms ??= connection.Prepare(TermsSql);
+        BindRange(rows, bucket, range);
+        using var reset = rows.ResetOnExit();
+        while (rows.Step())
+        {
+            var place = new IndexPlace(rows.Bytes(0).ToArray(), rows.Bytes(1).ToArray());
+            var row = new IndexRow(place, new PartitionId(unchecked((int)rows.Number(2))), 0, long.MaxValue);
+            if (Key.TryRead(bucket, place.Name.Span, out var key)) yield return (key, row);
+        }
+    }
+
+    private static void BindRange(Statement rows, byte[] bucket, IndexRange range)
+    {
+        var (start, end) = range.IsDescending ? (range.UpperLimit, range.From) : (range.LowerLimit, range.To);
+        rows.Bind(1, bucket).Bind(2, Encoding.UTF8.GetBytes(range.Field))
+            .Bind(3, start.Term.Span).Bind(4, start.Name.Span).Bind(5, end.Span);
     }
 
     // Null if the record lacks the term. A corrupt record may have it, and keeps its rows until it is repaired.

@@ -12,7 +12,12 @@ public sealed partial class SqliteEngine
     /// index rows until it is replaced; they are returned with <see cref="IndexRow.Versions"/> 0. While the record is
     /// in the redo log, its rows come from the memtable and keep their versions.
     /// </remarks>
-    public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit)
+    public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => ScanIndex(range, limit, withRecords: true);
+
+    IReadOnlyList<IndexRow> IRowScanner.ScanTerms(IndexRange range, int limit) =>
+        ScanIndex(range, limit, withRecords: false);
+
+    private List<IndexRow> ScanIndex(IndexRange range, int limit, bool withRecords)
     {
         ArgumentNullException.ThrowIfNull(range);
         if (new KeyRange(range.Bucket, null).BucketUtf8 is not { } bucket || limit < 1) return [];
@@ -21,7 +26,10 @@ public sealed partial class SqliteEngine
         var page = Query(reader =>
         {
             using var logged = _memtable.ScanIndex(range, pending.Replaces, limit);
-            return pending.Merge(logged, reader.Index.Scan(bucket, range, damaged), limit);
+            var stored = withRecords
+                ? reader.Index.Scan(bucket, range, damaged)
+                : reader.Index.ScanTerms(bucket, range);
+            return pending.Merge(logged, stored, limit);
         });
         foreach (var row in damaged) _writer.QueueMaintenance(connection => connection.RepairTerm(row));
         return page;

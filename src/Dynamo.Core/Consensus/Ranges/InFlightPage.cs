@@ -38,6 +38,7 @@ internal abstract class InFlightPage(
             return;
         }
 
+        CheckOrder(scope, range, page);
         Add([.. page.Rows], next: 0, firstUnread: 0, used =>
         {
             if (used < page.Rows.Length) then(scope.PlaceOf(page.Rows[used - 1].Key).ToArray());
@@ -45,6 +46,22 @@ internal abstract class InFlightPage(
                 then(page.ContinueAfter);
             else ScanAgain(scope, range.After(last.Span), then);
         });
+    }
+
+    // A page continues after its last key, so a row that is out of place would make it skip or repeat items.
+    private static void CheckOrder(Key scope, SortRange range, RangeRows page)
+    {
+        var direction = range.IsDescending ? -1 : 1;
+        for (var i = 0; i < page.Rows.Length; i++)
+        {
+            var place = scope.PlaceOf(page.Rows[i].Key);
+            Invariant.Holds(
+                i == 0 || direction * scope.PlaceOf(page.Rows[i - 1].Key).SequenceCompareTo(place) < 0,
+                "The rows of a page are in order.");
+            Invariant.Holds(
+                page.ContinueAfter is not { } last || direction * place.SequenceCompareTo(last.Span) <= 0,
+                "A page has no row beyond the place after which it continues.");
+        }
     }
 
     private static bool IsDoubtful(RangeRow row) => row.Record is { IsEmpty: true } or { Intent: not null };

@@ -1,52 +1,122 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Core;
 
 /// <summary>The coordinator of a scan, which reads one range per ring partition, several at a time.</summary>
+/// <remarks>After one empty partition, an <see cref="OccupancyPoll"/> lets it skip the other empty ones.</remarks>
 internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, ScanRequest request)
     : InFlightPage(node, origin, "scan", request.Timeout, request.Limit)
 {
-    private const int MaxBatch = 64, BatchGrowth = 4, MaxPartitions = 1024;
+    private const int MaxBatch = 64, BatchGrowth = 4, BatchAfterPoll = 16;
 
-    // The number of partitions whose items are all in the page.
+    // The first partition whose items are not all in the page, and the one before which the page ends at the latest.
+    private int _next = request.From.Partition.Index;
+    private readonly int _end =
+        Math.Min(request.Last.Index + 1, request.From.Partition.Index + OccupancyGet.MaxPartitions);
+
+    // The number of partitions that were read to their end.
     private int _completed;
+    private PollState _poll;
+    private bool[] _isSkipped = [];
 
-    private int NextPartition => request.From.Partition.Index + _completed;
+    private enum PollState
+    {
+        Unneeded,
+        Due,
+        InFlight,
+        Ended,
+    }
+
+    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        if (message is not EmptyPartitions empty)
+        {
+            base.OnMessage(from, message, now, effects);
+        }
+        else if (_poll == PollState.InFlight)
+        {
+            // This replaces the poll's timeout.
+            WakeAt(now, () => OnPolled(empty.Partitions));
+            OnTime(now, effects);
+        }
+    }
 
     protected override void Begin() => ScanBatch(1);
 
     private void ScanBatch(int size)
     {
-        var scans = new CallResult[Math.Min(size, request.Last.Index - NextPartition + 1)];
-        var first = NextPartition;
-        ParallelSteps.Run(scans.Length, (i, done) => Scan(ScopeOf(first + i), RangeOf(first + i), scanned =>
+        var partitions = new List<int>(size);
+        for (var next = _next; next < _end && partitions.Count < size; next = SkipEmpty(next + 1)) partitions.Add(next);
+        var scans = new (int Partition, CallResult Result)[partitions.Count];
+        ParallelSteps.Run(scans.Length, (i, done) => Scan(ScopeOf(partitions[i]), RangeOf(partitions[i]), scanned =>
         {
-            scans[i] = scanned;
+            scans[i] = (partitions[i], scanned);
             done(null);
         }), _ => FillFrom(scans, 0));
     }
 
     // A failed scan fails the request only once it is reached, because the page may be full before that.
-    private void FillFrom(CallResult[] scans, int index) =>
-        Fill(ScopeOf(NextPartition), RangeOf(NextPartition), scans[index], last =>
+    private void FillFrom((int Partition, CallResult Result)[] scans, int index)
+    {
+        var (partition, scanned) = scans[index];
+        Invariant.Holds(partition == _next, "A scan passes a partition only if it has read it or found it empty.");
+        var range = RangeOf(partition);
+        if (_poll == PollState.Unneeded && range.From.IsEmpty && scanned.Rows is { Rows.IsEmpty: true })
+            _poll = PollState.Due;
+        Fill(ScopeOf(partition), range, scanned, last =>
         {
             if (last is { } name)
             {
-                End(new ScanCursor(new PartitionId(NextPartition), name));
+                End(new ScanCursor(new PartitionId(partition), name));
                 return;
             }
 
             _completed++;
-            if (NextPartition > request.Last.Index) End(null);
-            else if (Room == 0) End(new ScanCursor(new PartitionId(NextPartition)));
-            else if (index + 1 < scans.Length) FillFrom(scans, index + 1);
-            else if (_completed >= MaxPartitions) End(new ScanCursor(new PartitionId(NextPartition)));
+            if (!TryAdvanceTo(partition + 1)) return;
+            if (index + 1 < scans.Length) FillFrom(scans, index + 1);
+            else if (_poll == PollState.Due && Node.View!.SpokenLevel >= TermsGet.Level) Poll();
             else ScanBatch(NextBatchSize());
         });
+    }
+
+    private void Poll()
+    {
+        var deadline = Polls.DeadlineFor(Node.Settings, Now, RequestDeadline);
+        var rest = new PartitionSpan(_next, _end - _next);
+        _poll = PollState.InFlight;
+        Effects.Send(Node.Self, new FindEmptyPartitions(Origin.Id, request.Bucket, rest, deadline));
+        WakeAt(deadline, () => OnPolled([]));
+    }
+
+    private void OnPolled(ImmutableArray<PartitionId> empty)
+    {
+        _poll = PollState.Ended;
+        _isSkipped = new bool[_end - request.From.Partition.Index];
+        foreach (var partition in empty) _isSkipped[partition.Index - request.From.Partition.Index] = true;
+        if (TryAdvanceTo(_next)) ScanBatch(Math.Min(NextBatchSize(), Room));
+    }
+
+    private int SkipEmpty(int partition)
+    {
+        while (_poll == PollState.Ended && partition < _end && _isSkipped[partition - request.From.Partition.Index])
+            partition++;
+        return partition;
+    }
+
+    // Returns false if that ends the page.
+    private bool TryAdvanceTo(int partition)
+    {
+        _next = SkipEmpty(partition);
+        if (_next < _end && Room > 0) return true;
+        End(_next > request.Last.Index ? null : new ScanCursor(new PartitionId(_next)));
+        return false;
+    }
 
     // Keys are hashed, so the partitions read so far predict how many more will fill the page. A large bucket thus
-    // reads little in vain, and an empty one takes few round trips.
+    // reads little in vain, and a small one takes few round trips.
     private int NextBatchSize()
     {
-        var most = Math.Min(_completed * BatchGrowth, MaxBatch);
+        var most = Math.Clamp(_completed * BatchGrowth, _poll == PollState.Ended ? BatchAfterPoll : 1, MaxBatch);
         if (Items.Count == 0) return most;
         var byCount = (long)_completed * Room / Items.Count;
         var bySize = _completed * (RangeReadRequest.PageBytes - ItemBytes) / ItemBytes;

@@ -51,9 +51,16 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         }
 
         Node.Effects.Observe(Observation.ReplicaRead.Instance);
+        Invariant.Holds(_ownIndex >= 0, "Only a voter reads a range.");
+        Invariant.Holds(
+            !page.Rows.Exists(static row => row.Row.HasContent) || !Node.Occupancy.IsKnownEmpty(group, scope.Bucket),
+            "A voter has no value in a partition that it reports as empty.");
         _page = page;
         _wasQueued = Node.HasPendingWrites;
-        _wantsEveryVoter = page.Rows.Exists(row => NeedsEveryVoter(row.Row));
+
+        // Without an unresponsive voter, the rows of earlier epochs are left to the coordinator's single reads.
+        _wantsEveryVoter = page.Rows.Exists(row => NeedsEveryVoter(row.Row))
+            && !_configuration.Voters.Any(voter => Node.IsSuspect(voter.Node));
         _check = new RangeCheck(
             NewRequest(), scope, _configuration.Epoch, page.IsLast ? range : range.Through(scope.PlaceOf(page.LastKey!)),
             page.Rows.Count, (page with { IsLast = true }).Digest());
@@ -115,6 +122,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private void Complete()
     {
         Stop();
+        Invariant.Holds(1 + _replies.Count >= _configuration.Majority, "A majority confirms the keys of a range.");
         var rows = Merge();
         if (_wasQueued) Node.WhenDurable(() => pending.Respond(Node, rows));
         else pending.Respond(Node, rows);

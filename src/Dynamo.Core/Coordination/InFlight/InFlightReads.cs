@@ -89,26 +89,53 @@ internal sealed class InFlightListing(CoordinatingNode node, RequestOrigin origi
 }
 
 /// <summary>A secondary index query.</summary>
+/// <remarks>
+/// Candidates come from a <see cref="CandidatePoll"/> if possible. If that fails, the <see cref="IndexCoordinator"/>
+/// takes over, and either completes the query or reports why it cannot.
+/// </remarks>
 internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, FindRequest request)
     : InFlightRequest(node, origin, "find", request.Timeout)
 {
     private IndexCoordinator? _search;
+    private Instant _pollDeadline = Instant.Never;
+    private Matches? _polled;
 
-    protected override Instant NextDeadline => _search?.Deadline ?? Instant.Never;
+    protected override Instant NextDeadline => _search?.Deadline ?? _pollDeadline;
 
     public override void Start(Instant now, Effects effects)
+    {
+        if (!CandidatePoll.Supports(request, Node.View!))
+        {
+            Search(now, effects);
+            return;
+        }
+
+        _pollDeadline = Polls.DeadlineFor(Node.Settings, now, RequestDeadline);
+        effects.Send(Node.Self, new FindCandidates(Origin.Id, request, _pollDeadline));
+    }
+
+    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        if (message is not ForwardReply reply) _search?.OnMessage(from, message, now, effects);
+        else if (reply.Outcome is Matches matches) _polled = matches;
+        else if (_search is null) Search(now, effects);
+    }
+
+    public override void OnTime(Instant now, Effects effects)
+    {
+        if (_search is not null) _search.OnTime(now, effects);
+        else if (now >= _pollDeadline) Search(now, effects);
+    }
+
+    public override void OnView(ClusterView view, Instant now, Effects effects) => _search?.OnView(view, now, effects);
+
+    public override Outcome? Advance(Instant now, Effects effects) => _polled ?? _search?.Outcome;
+
+    private void Search(Instant now, Effects effects)
     {
         _search = new IndexCoordinator(Origin.Id, request, Node.View!, Node.Settings.ReplicaTimeout, RequestDeadline);
         _search.Start(now, effects);
     }
-
-    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects) => _search?.OnMessage(from, message, now, effects);
-
-    public override void OnTime(Instant now, Effects effects) => _search?.OnTime(now, effects);
-
-    public override void OnView(ClusterView view, Instant now, Effects effects) => _search?.OnView(view, now, effects);
-
-    public override Outcome? Advance(Instant now, Effects effects) => _search?.Outcome;
 }
 
 /// <summary>This node's part in a get that the client coordinates.</summary>

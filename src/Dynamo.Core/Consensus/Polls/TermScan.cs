@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>A voter's part in a <see cref="CandidatePoll"/>: its index rows in a range, with their ballots.</summary>
+internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?> groups, NodeId reader, TermsGet get)
+{
+    // These bound the response, and the time for which the scan holds up votes.
+    private const int MaxTermBytes = 256 << 10, MaxScanned = 8 * RangeRead.MaxRows;
+
+    private readonly ImmutableArray<TermRow>.Builder _rows = ImmutableArray.CreateBuilder<TermRow>();
+    private readonly int _limit = Math.Clamp(get.Limit, 1, RangeRead.MaxRows);
+    private long _termBytes, _valueBytes;
+    private int _scanned;
+
+    private bool IsFull => _rows.Count == _limit || _termBytes >= MaxTermBytes || _scanned == MaxScanned;
+
+    /// <summary>Returns the response, or null if the store cannot supply every row.</summary>
+    public TermsReply? Read()
+    {
+        try
+        {
+            return node.Store.KeysToIndex > 0 ? null : Scan();
+        }
+        catch (StoreFailedException fault)
+        {
+            node.Effects.Observe(new Observation.StoreFailed(fault.Message));
+            return null;
+        }
+    }
+
+    private TermsReply? Scan()
+    {
+        var (range, last) = (get.Range, get.Range.After);
+
+        // One row more tells whether the page is the last.
+        for (var batchSize = _limit + 1; ; batchSize = RangeRead.MaxRows)
+        {
+            var batch = node.Store.ScanTerms(range, batchSize);
+            foreach (var row in batch)
+            {
+                if (IsFull) return Reply(last);
+                if (!TryAdd(row.Place, row.Partition)) return null;
+                _scanned++;
+                last = row.Place;
+            }
+
+            if (batch.Count < batchSize) return Reply(through: null);
+            range = range with { After = last };
+        }
+    }
+
+    private bool TryAdd(IndexPlace place, PartitionId partition)
+    {
+        var group = get.Partitions.Contains(partition) ? groups[partition.Index - get.Partitions.First] : null;
+        if (group?.KeepsVotes() != true || !Key.TryIn(get.Range.Bucket, place.Name.Span, out var key)) return true;
+
+        // Damage ends the role, which the group's state then shows. Any other failure would leave a gap.
+        var sendsRecord = _valueBytes < RangeReadRequest.PageBytes && SenderIn(group.Configuration) == node.Self;
+        if (group.Rows.Read(key, out var isQueued, !sendsRecord) is not { } row) return !group.KeepsVotes();
+        if (row.Record.Siblings is not [{ Value: { } value }]
+            || !IndexRows.Has(value, get.Range.Field, place.Term.Span))
+        {
+            RepairOrphan(place, key);
+            return true;
+        }
+
+        // A queued accept is no vote yet, and the sync may still replace a syncing voter's row.
+        var isVote = group.IsServing && !isQueued;
+        var record = isVote && sendsRecord ? row.Record : Record.Empty;
+        _rows.Add(new TermRow(place, partition, isVote ? row.Accepted : default, record));
+        _termBytes += place.Term.Length + place.Name.Length;
+        if (!record.IsEmpty) _valueBytes += record.EstimatedSize;
+        return true;
+    }
+
+    // The store removes an index row whose record lacks the term when a full index scan meets it.
+    private void RepairOrphan(IndexPlace place, Key key)
+    {
+        var before = place with { Name = key.Predecessor().Name.ToArray() };
+        node.Store.ScanIndex(new IndexRange(key.Bucket, get.Range.Field, place.Term, place.Term) { After = before }, 1);
+    }
+
+    // Only one voter of a group sends its records, and the reader's own need not cross the network.
+    private NodeId SenderIn(GroupConfiguration configuration)
+    {
+        if (configuration.IndexOf(reader) >= 0) return reader;
+        foreach (var voter in configuration.Voters)
+            if (!get.Avoided.Contains(voter.Node)) return voter.Node;
+        return default;
+    }
+
+    private TermsReply Reply(IndexPlace? through)
+    {
+        node.Effects.Observe(Observation.ReplicaRead.Instance);
+        var states = ImmutableArray.CreateBuilder<VoterState>(groups.Count);
+        foreach (var group in groups.AsSpan()) states.Add(Polls.StateOf(group));
+        return new TermsReply(
+            get.Id, states.MoveToImmutable(), _rows.DrainToImmutable(), through,
+            groups is [{ Role: not GroupRole.None } only] ? [.. only.Configuration.Nodes] : []);
+    }
+}

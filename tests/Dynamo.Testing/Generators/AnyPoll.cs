@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using Dynamo.Core;
+
+namespace Dynamo.Testing;
+
+/// <summary>Random generators for the messages of polls.</summary>
+internal static class AnyPoll
+{
+    public static readonly ImmutableArray<Func<Prng, Message>> Messages =
+    [
+        r => new TermsGet(Any.Id(r), Span(r), Range(r), r.Below(1000), Any.Many(r, 3, Any.Node)),
+        r => new TermsReply(
+            Any.Id(r), Any.Many(r, 9, State), Any.Many(r, 3, Row), MaybePlace(r), Any.Many(r, 3, Any.Node)),
+        r => new OccupancyGet(Any.Id(r), Span(r), Any.Key(r).Bucket),
+        r => Occupancy(r, Any.Many(r, 9, State)),
+    ];
+
+    private static OccupancyReply Occupancy(Prng r, ImmutableArray<VoterState> states) =>
+        new(Any.Id(r), states, [.. states.Select(_ => r.Chance(0.5))]);
+
+    private static PartitionSpan Span(Prng r) => new(r.Below(300), r.Below(300));
+
+    private static VoterState State(Prng r) =>
+        r.Chance(0.5) ? default : new(r.Below(Ballot.MaxEpoch), r.Below(7), r.Chance(0.5), r.Below(4));
+
+    private static TermRow Row(Prng r) => new(
+        Place(r), Any.Partition(r), new Ballot((long)(r.Next() >> 1)), r.Chance(0.5) ? Any.Record(r) : Record.Empty);
+
+    private static IndexRange Range(Prng r) => new(Any.Key(r).Bucket, Any.Text(r), Any.Bytes(r, 2), Any.Bytes(r, 3))
+    {
+        After = MaybePlace(r),
+        IsDescending = r.Chance(0.5),
+    };
+
+    private static IndexPlace Place(Prng r) => new(Any.Bytes(r, r.Below(9)), Any.Bytes(r, r.Below(9)));
+
+    private static IndexPlace? MaybePlace(Prng r) => r.Chance(0.5) ? Place(r) : null;
+}
