@@ -66,7 +66,7 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         }
 
         // A queued accept is no vote yet, and the sync may still replace a syncing voter's row.
-        var isVote = group.IsServing && !isQueued;
+        var isVote = group.IsServing && !isQueued && !node.Quarantine.Contains(key);
         var record = isVote && sendsRecord ? row.Record : Record.Empty;
         _rows.Add(new TermRow(place, partition, isVote ? row.Accepted : default, record));
         _termBytes += place.Term.Length + place.Name.Length;

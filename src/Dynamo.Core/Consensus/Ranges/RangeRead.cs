@@ -30,7 +30,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     {
         var page = group?.Serves(check.Epoch) != true ? null
             : group.ScanRange(check.Partition, check.Range, check.Count + MaxExtraRows, withValues: false);
-        var reply = page is null ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
+        var reply = page is null || HasQuarantinedKey(node, page)
+            ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
             : page.Digest() == check.Digest ? new RangeCheckReply(check.Id, RangeCheckResult.Same, [])
             : new RangeCheckReply(
                 check.Id, page.IsLast ? RangeCheckResult.Different : RangeCheckResult.Truncated,
@@ -44,7 +45,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     public void Start()
     {
         var (range, limit) = (pending.Operation.Range!, Math.Clamp(pending.Operation.Limit, 1, MaxRows));
-        if (!group.IsServing || group.ScanRange(scope, range, limit, withValues: true) is not { } page)
+        if (!group.IsServing || group.ScanRange(scope, range, limit, withValues: true) is not { } page
+            || HasQuarantinedKey(Node, page))
         {
             pending.Respond(Node, CallStatus.NotVoter);
             return;
@@ -85,6 +87,9 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
         else if (Node.Now >= pending.Deadline) Fail();
         else if (!QueryNextVoter()) WakeAt(pending.Deadline);
     }
+
+    private static bool HasQuarantinedKey(ConsensusNode node, RowPage page) =>
+        page.Rows.Exists(row => node.Quarantine.Contains(row.Key));
 
     private bool NeedsEveryVoter(ConsistentRow row) => !row.Accepted.IsNone && row.Accepted.Epoch != _configuration.Epoch;
 
