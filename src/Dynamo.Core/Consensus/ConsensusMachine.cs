@@ -94,6 +94,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case RangeCheck check:
                 RangeRead.OnCheck(_node, _groups.Find(check.Partition), from, check);
                 break;
+            case IPollRequest poll:
+                Polls.OnRequest(_node, _groups, from, poll);
+                break;
             case VersionAgeGet get:
                 var age = _node.Ages.AgeOf(_groups.Find(get.Key), get.Key, get.Version);
                 _node.Send(from, new VersionAgeReply(get.Id, age));

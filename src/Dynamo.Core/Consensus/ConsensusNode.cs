@@ -64,6 +64,8 @@ internal sealed class ConsensusNode
 
     public ConsensusScheduler Scheduler { get; }
 
+    public BucketOccupancy Occupancy { get; } = new();
+
     public ChosenBallots ChosenBallots { get; } = new();
 
     public RowThrottle RowThrottle { get; }

@@ -514,6 +514,7 @@ public sealed class Coordinator : INodeMachine
         ReplicaPutReply reply => reply.Id,
         ConsistentReply reply => reply.Id,
         VersionAgeReply reply => reply.Id,
+        EmptyPartitions empty => empty.Id,
         ForwardAccepted accepted => accepted.Id,
         IncrementTicket ticket => ticket.Id,
         VersionReply reply => reply.Id,

@@ -58,9 +58,9 @@ public sealed class MessageTableTests
         "BallotRequest ChangesGet ChangesGetReply "
         + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
-        + "IndexPage IndexPageReply ListPage ListPageReply OutlineGet OutlineGetReply "
+        + "IndexPage IndexPageReply ListPage ListPageReply OccupancyGet OccupancyReply OutlineGet OutlineGetReply "
         + "PaxosAccept PaxosPrepare PaxosRead PaxosReply RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
-        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply VersionAgeGet VersionAgeReply "
+        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply VersionAgeGet VersionAgeReply "
         + "VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 

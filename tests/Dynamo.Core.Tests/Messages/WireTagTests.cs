@@ -13,6 +13,7 @@ public class WireTagTests
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
+        typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
         typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
     ];
 
@@ -51,6 +52,7 @@ public class WireTagTests
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 RemoteStatusGet=52 RemoteStatusReply=53 LinkKeys=54 ForwardMerge=55"
+            + " TermsGet=70 TermsReply=71 OccupancyGet=72 OccupancyReply=73"
             + " CatalogInvalidate=80 CatalogInvalidateReply=81 ClientsActive=82"
             + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
@@ -119,6 +121,9 @@ public class WireTagTests
             new AcceptLoss(default, "t", default),
             new RowDamaged(default, null),
             new VoterRestarted(default),
+            new FindCandidates(default, null!, default),
+            new FindEmptyPartitions(default, "b", default, default),
+            new EmptyPartitions(default, []),
             new HeldMessage(default, new Ping(0)),
             new RollbackDetected(1, default, default),
             new ConsistentRowsImported(),

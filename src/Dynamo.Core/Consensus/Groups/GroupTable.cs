@@ -30,6 +30,9 @@ internal sealed class GroupTable : ConsensusTask
     public IEnumerable<ConsensusGroup> All =>
         _byType.Values.SelectMany(static groups => groups).OfType<ConsensusGroup>();
 
+    /// <summary>Returns a type's groups by partition, or null if the type is not loaded.</summary>
+    public ConsensusGroup?[]? OfType(string type) => _byType.GetValueOrDefault(type);
+
     public ConsensusGroup? Find(GroupId id) =>
         _byType.TryGetValue(id.Type, out var groups) && id.Partition.Index < groups.Length
             ? groups[id.Partition.Index]
