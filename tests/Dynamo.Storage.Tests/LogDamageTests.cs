@@ -43,7 +43,7 @@ public class LogDamageTests : IDisposable
     [InlineData(false, false)]
     public void An_older_logged_record_never_overrides_a_later_commit(bool isRemoval, bool isFormat4)
     {
-        var large = new string('3', 5000);
+        var large = new string('3', 40_000);
         _engine.Store(Put(KeyOf(0), Stored(1, "first")));
         _engine.Store(Put(KeyOf(0), Stored(2, "second")));
         _engine.Store(isRemoval ? Remove(KeyOf(0)) : Put(KeyOf(0), Stored(3, large)));
@@ -77,7 +77,7 @@ public class LogDamageTests : IDisposable
     public void A_lost_write_ahead_log_is_detected_and_the_redo_log_that_it_listed_is_salvaged()
     {
         _engine.Store(Put(KeyOf(0), Stored(1, "logged")));
-        _engine.Store(Put(KeyOf(1), Stored(1, new string('x', 5000))));
+        _engine.Store(Put(KeyOf(1), Stored(1, new string('x', 40_000))));
         FileDamage.Truncate(Crashed.Database + "-wal", 0);
 
         AssertRejected("it lacks its last 2 commits");

@@ -169,6 +169,8 @@ public sealed class RandomDamageTests
                 if (isDirect) LastDirectWrite[i] = number;
             }
 
+            // A removal takes its batch off the redo log, even if there is no such row.
+            if (isDirect) changes.Add(Remove(KeyOf(Keys)));
             engine.Store([.. changes]);
             States.Add(state);
         }

@@ -19,9 +19,6 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class RedoLog : IDisposable
 {
-    // A larger value fills whole pages anyway, and the log would only add a third copy.
-    private const int MaxBodyBytes = 4 << 10;
-
     // Each row and each index term costs memory in the memtable, so it counts as at least this many bytes of its segment.
     private const int MinBytesPerEntry = 1 << 10;
 
@@ -112,11 +109,11 @@ internal sealed class RedoLog : IDisposable
         return recovery;
     }
 
-    /// <summary>Returns whether a batch consists of small records, and the log has space for it.</summary>
+    /// <summary>Returns whether a batch is worth logging, and the log has space for it.</summary>
     public bool Accepts(List<StoreChange> changes) =>
         _options is { RedoLogBytes: > 0, Sync: SyncMode.Full }
         && (Active is not null || _segments.Length < RedoFile.Count)
-        && changes.TrueForAll(IsLoggable);
+        && RedoPolicy.ShouldLog(changes);
 
     /// <summary>Attempts to make a batch durable in the log. Each row must occur only once.</summary>
     /// <returns>False if the log's file cannot be written. <see cref="WriteThrough"/> may still succeed.</returns>
@@ -240,13 +237,6 @@ internal sealed class RedoLog : IDisposable
         foreach (var file in _files) file?.Dispose();
     }
 
-    // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are
-    // adjacent. Recovery could not decode a key above the maximum length.
-    private static bool IsLoggable(StoreChange change) => change is StoreChange.PutRecord
-    {
-        Stored.Record.BodyBytes: <= MaxBodyBytes, Key: { IsData: false, Name.Length: <= Key.MaxNameBytes },
-    };
-
     // Replicas receive the same writes, so the salt varies the capacity to keep them from flushing at the same time.
     private double CapacityOf(RedoSegment segment) =>
         (double)_options.RedoLogBytes / RedoFile.Count * (1 - (segment.Salt % 256 / 2048.0));
@@ -279,7 +269,8 @@ internal sealed class RedoLog : IDisposable
     private List<(RecordRow Id, LoggedRow Row)> NextRowsToFlush(RedoSegment segment, int maxRows, out RecordRow? cursor)
     {
         var rows = new List<(RecordRow Id, LoggedRow Row)>();
-        var bytes = 0;
+        var termsPerRow = segment.LiveTerms / Math.Max(1, segment.LiveRows);
+        var bytes = 0L;
         var skipped = 0;
         cursor = _flushCursor;
         foreach (var entry in _memtable.After(_flushCursor))
@@ -294,7 +285,7 @@ internal sealed class RedoLog : IDisposable
             }
 
             rows.Add(entry);
-            bytes += entry.Row.BodyBytes;
+            bytes += RedoSegment.BytesOf(entry.Id.Key, entry.Row.BodyBytes, termsPerRow);
         }
 
         // A sealed segment gains no rows, so none can be behind the cursor, where a replay would skip it.
