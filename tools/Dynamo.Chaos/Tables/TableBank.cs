@@ -17,11 +17,13 @@ internal sealed class TableBank : Bank
 
     private readonly SdkConnections _sdk;
     private readonly ItemClients _items;
+    private readonly HotItemClients _hotItem;
 
     public TableBank(Fleet fleet)
     {
         _sdk = new SdkConnections(fleet.Testbed, fleet.Count);
         _items = new ItemClients(_sdk);
+        _hotItem = new HotItemClients(_sdk);
     }
 
     public override IEnumerable<string> UnexpectedResponses => _sdk.UnexpectedResponses;
@@ -31,6 +33,7 @@ internal sealed class TableBank : Bank
 
     public override Task RunOtherClients(ChaosOptions options, CancellationToken stop) => Task.WhenAll(
         _items.Run(options.Seed + 4_000, stop),
+        _hotItem.Run(stop),
         Touch(new Prng(options.Seed + 5_000), stop),
         AddIndex(TimeSpan.FromMinutes(options.Minutes / 2), new Prng(options.Seed + 6_000), stop));
 
@@ -38,6 +41,7 @@ internal sealed class TableBank : Bank
         ChaosOptions options, Action<string> log, CancellationToken cancel)
     {
         await _items.UseEveryItem(cancel);
+        var hotItem = await _hotItem.Finish(log, cancel);
         await File.WriteAllLinesAsync(
             Path.Combine(options.Histories, "registers.jsonl"),
             _items.History.Select(static item => JsonSerializer.Serialize(item, ConsistentReport.HistoryFormat)),
@@ -48,7 +52,7 @@ internal sealed class TableBank : Bank
             async () => (await _sdk.Send(0, AddIndexIfMissing)).Response?.GlobalSecondaryIndexes
                 .TrueForAll(static index => index.IndexStatus == IndexStatus.ACTIVE) == true,
             "without faults, an index is still not active", cancel);
-        return [.. ItemClients.Check(_items.History), .. await new IndexCheck(_sdk).Run(log, cancel)];
+        return [.. ItemClients.Check(_items.History), .. hotItem, .. await new IndexCheck(_sdk).Run(log, cancel)];
     }
 
     public override void Dispose() => _sdk.Dispose();
