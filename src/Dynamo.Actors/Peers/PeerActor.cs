@@ -236,7 +236,14 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
         List<Message>? forCoordinator = null;
         foreach (var message in messages)
         {
-            if (!FenceGate.IsSenderAllowed(message, peer.IsMember, peer.IsContact)) continue;
+            if (!FenceGate.IsSenderAllowed(message, peer.IsMember, peer.IsContact))
+            {
+                if (!peer.IsIdentified)
+                    Apply(new PeerEffect.LogRejectedPeer(
+                        $"{peer.Node} at {peer.Address}", new PeerRejection(PeerRejectionCode.NotAMember)));
+                continue;
+            }
+
             if (!_gate.Admits(peer.Node, message, _gateEffects)) continue;
             // The coordinator has the busiest mailbox, so its messages are batched. The gate's are handled inline.
             var destination = message.Describe().Destination;

@@ -40,12 +40,12 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     {
         not FindRequest => null,
         FindRequest find when find.Validate() is { } error => new BadRequest(error.Message),
-        _ when rings is not null and { FormatLevel: < Level } =>
-            new NotReady(
-                $"Indexes cannot be queried until every member runs a version that supports them{rings.PendingUpgradeSuffix}"),
-        FindRequest { Range.IsDescending: true } when rings is { FormatLevel: < DescendingLevel } => new NotReady(
-            "Indexes cannot be queried in descending order until every member runs a version that supports it"
-            + rings.PendingUpgradeSuffix),
+        _ when rings?.RequireLevel(
+            Level, "Indexes cannot be queried until every member runs a version that supports them") is { } error =>
+            new NotReady(error.Message),
+        FindRequest { Range.IsDescending: true } when rings?.RequireLevel(DescendingLevel,
+            "Indexes cannot be queried in descending order until every member runs a version that supports it")
+            is { } error => new NotReady(error.Message),
         _ => null,
     };
 
