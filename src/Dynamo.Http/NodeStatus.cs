@@ -43,6 +43,9 @@ public sealed record NodeStatus(
     /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
     internal string? EncryptionKeyId { get; init; }
 
+    /// <summary>A problem with the encryption key file, and its remedy; null if there is none.</summary>
+    internal string? EncryptionWarning { get; init; }
+
     /// <summary>The id and refill state of the node's store.</summary>
     public StoreInfo Store { get; init; } = new(null, IsRefilling: false);
 

@@ -33,6 +33,19 @@ internal sealed class ReloadableFile<T>
     /// <summary>The last valid value.</summary>
     public T Current => _current;
 
+    /// <summary>The error clause while the file's content is invalid; otherwise null.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Whether the file is a pipe, which has been read to its end and is never reloaded.</summary>
+    public bool IsPipe { get; private init; }
+
+    /// <summary>Loads a file that may be a pipe. The caller must not open the same pipe again.</summary>
+    public static ReloadableFile<T>? OpenFileOrPipe(string path, FileReader<T> read, out string error) =>
+        Load(path, allowsPipe: true, out var isPipe, out error) is { } bytes
+        && TryParse(read, bytes, out error) is { } current
+            ? new(path, read, bytes, current) { IsPipe = isPipe }
+            : null;
+
     /// <summary>Loads a file; returns null and an error clause if it is invalid.</summary>
     public static ReloadableFile<T>? Open(string path, FileReader<T> read, out string error) =>
         Load(path, out error) is { } bytes && TryParse(read, bytes, out error) is { } current ? new(path, read, bytes, current) : null;
@@ -43,6 +56,7 @@ internal sealed class ReloadableFile<T>
     public bool Poll(out string? error)
     {
         error = null;
+        if (IsPipe) return false;
         var bytes = Load(Path, out var failure);
         if (!AreSame(bytes, _lastPolled))
         {
@@ -52,9 +66,10 @@ internal sealed class ReloadableFile<T>
 
         if (_isHandled) return false;
         _isHandled = true;
+        Error = null;
         if (AreSame(bytes, _loaded)) return false;
         if (bytes is not null && TryParse(_read, bytes, out failure) is { } current) (_loaded, _current) = (bytes, current);
-        else error = failure;
+        else Error = error = failure;
         return true;
     }
 
@@ -73,17 +88,19 @@ internal sealed class ReloadableFile<T>
 #pragma warning restore CA1031
     }
 
-    private static byte[]? Load(string path, out string error)
+    private static byte[]? Load(string path, out string error) => Load(path, allowsPipe: false, out _, out error);
+
+    private static byte[]? Load(string path, bool allowsPipe, out bool isPipe, out string error)
     {
+        isPipe = false;
         try
         {
             using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            var length = file.Length;
-            error = length > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
-            if (length > MaxBytes) return null;
-            var bytes = new byte[length];
+            isPipe = allowsPipe && !file.CanSeek;
+            var bytes = new byte[isPipe ? MaxBytes + 1 : Math.Min(file.Length, MaxBytes + 1)];
             var read = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return read == bytes.Length ? bytes : bytes[..read];
+            error = read > MaxBytes ? $"has more than {MaxBytes} bytes" : "";
+            return read > MaxBytes ? null : read == bytes.Length ? bytes : bytes[..read];
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {

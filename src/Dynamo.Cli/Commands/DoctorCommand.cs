@@ -16,6 +16,7 @@ internal static class DoctorCommand
         Checks the settings, ports, data directory, disk, SQLite library, open file limit, authentication and TLS, token
         files, certificate expiry, and connectivity to the other members. If the node is running, also checks that it is
         ready. With --url, compares settings, clocks and versions with a running cluster. Run it as the node's user.
+        With --url and no --config, checks only the cluster.
 
         Examples:
           dynamo doctor --config config/production.conf
@@ -37,15 +38,20 @@ internal static class DoctorCommand
         var command = new DocumentedCommand("doctor", Summary, Details) { config, settings, program, reference };
         command.Validators.Add(result =>
         {
-            if (!result.GetValue(reference) && result.GetResult(config) is null) result.AddError("Specify the configuration to check with --config FILE.");
+            if (!result.GetValue(reference) && result.GetResult(config) is null
+                && result.GetResult(session.Url) is not { Implicit: false })
+                result.AddError("Specify the configuration to check with --config FILE.");
         });
         command.SetAction(async (parse, cancel) =>
         {
             var node = parse.GetValue(program)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "Dynamo.Node.dll");
-            if (!File.Exists(node)) throw new CommandFailure(ExitCode.Usage, $"{node} does not exist. Specify the node program with --node-program.");
+            var file = parse.GetValue(config);
+            if ((file is not null || parse.GetValue(reference)) && !File.Exists(node))
+                throw new CommandFailure(ExitCode.Usage, $"{node} does not exist. Specify the node program with --node-program.");
             if (parse.GetValue(reference)) return await Reference(node, session, cancel);
             var findings = new List<Finding>();
-            var nodeConfig = await Check(node, parse.GetValue(config)!.FullName, parse.GetValue(settings) ?? [], findings, cancel);
+            var nodeConfig = file is null ? null
+                : await Check(node, file.FullName, parse.GetValue(settings) ?? [], findings, cancel);
             if (nodeConfig is not null)
             {
                 var running = await RunningNode.Detect(nodeConfig, cancel);

@@ -97,7 +97,8 @@ internal static class EncryptionCommands
         command.SetAction((parse, _) =>
         {
             var folder = parse.GetValue(data)!.FullName;
-            var (keyId, message) = Translating(() => convert(folder, parse.KeyFile(keyFile)!));
+            var (keyId, message) =
+                Translating(() => StoreOwner.Preserving(folder, () => convert(folder, parse.KeyFile(keyFile)!)));
             if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, EncryptionKeyId = keyId });
             else session.Terminal.Text.WriteLine(message);
             return Task.FromResult(ExitCode.Success);

@@ -47,7 +47,8 @@ internal static class SalvageCommand
             try
             {
                 var folder = parse.GetValue(data)!.FullName;
-                var report = StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile));
+                var report = StoreOwner.Preserving(
+                    folder, () => StoreSalvage.Run(folder, parse.GetValue(keepAll), parse.KeyFile(keyFile)));
                 if (session.WantsJson(parse)) session.Terminal.Json(new { Folder = folder, Damaged = report is not null, Report = report });
                 else if (report is null) session.Terminal.Text.WriteLine($"The store in {folder} needs no salvage, and is unchanged.");
                 else Print(report, session.Terminal.Text);

@@ -37,6 +37,7 @@ internal static class MachineChecks
                 : Finding.Fail("SQLite", sqlite, "The node cannot start until then."));
         if (config["folder"]?.ToString() is { } folder) findings.AddRange(CheckDataDirectory(folder, config["node"]!.ToString(), config["cluster"]!.ToString()));
         findings.AddRange(EncryptionChecks.OfMachine(config));
+        findings.AddRange(OwnerChecks.Of(config));
         if (OpenFiles.Limit is { } files) findings.Add(CheckOpenFiles(files));
         findings.AddRange(CheckExposure(config));
         findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])

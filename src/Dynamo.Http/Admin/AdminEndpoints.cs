@@ -64,6 +64,7 @@ internal static class AdminEndpoints
             json.WriteString("error", status.StorageError);
             if (status.DiskFree is { } free) json.WriteNumber("disk_free_bytes", free);
             if (status.EncryptionKeyId is { } keyId) json.WriteString("encryption_key_id", keyId);
+            if (status.EncryptionWarning is { } warning) json.WriteString("encryption_warning", warning);
             json.WriteEndObject();
             json.WriteNumber("requests_in_flight", status.RequestsInFlight);
             json.WriteString("version", typeof(AdminEndpoints).Assembly.GetName().Version?.ToString(3));

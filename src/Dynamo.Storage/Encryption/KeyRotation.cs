@@ -4,8 +4,8 @@ namespace Dynamo.Storage;
 
 /// <summary>Watches the operator's key file, and keeps an open store's data key wrapped by the newest key.</summary>
 /// <remarks>
-/// The data key is in memory, so it is rewrapped even if the previous key is no longer listed. The store can thus
-/// always be opened with the last valid content of the file.
+/// The data key is rewrapped only while its present key is still listed. A file without that key has probably been
+/// overwritten by accident, and after a rewrap the operator's copy of it would no longer open the store.
 /// </remarks>
 internal sealed class KeyRotation : IDisposable
 {
@@ -15,7 +15,8 @@ internal sealed class KeyRotation : IDisposable
     private readonly Action<EncryptionEvent>? _log;
     private readonly Timer _timer;
     private readonly Lock _lock = new();
-    private string? _lastError;
+    private volatile string? _warning;
+    private bool _hasFailed;
     private bool _isDisposed;
 
     /// <summary>Rewraps the key at once if necessary, and then whenever the file changes.</summary>
@@ -25,9 +26,12 @@ internal sealed class KeyRotation : IDisposable
         _key = key;
         _path = EncryptedFiles.In(options.Folder).Path;
         _log = options.EncryptionLog;
-        Rewrap();
+        Report(Rewrap());
         _timer = new Timer(_ => Poll(), null, options.KeyPollInterval, options.KeyPollInterval);
     }
+
+    /// <summary>The current problem with the key file or the rewrap, and its remedy; null if there is none.</summary>
+    public string? Warning => _warning;
 
     /// <summary>Stops watching, and waits for a rewrap in progress.</summary>
     public void Dispose()
@@ -43,9 +47,10 @@ internal sealed class KeyRotation : IDisposable
         try
         {
             if (_isDisposed) return;
-            if (_file.Poll(out var error) && error is not null)
-                Warn($"The encryption key file {_file.Path} {error}. Fix it before the node restarts.");
-            Rewrap();
+            _file.Poll(out _);
+            Report(_file.Error is { } error
+                ? $"The encryption key file {_file.Path} {error}. Fix it before the node restarts."
+                : Rewrap());
         }
         finally
         {
@@ -53,12 +58,17 @@ internal sealed class KeyRotation : IDisposable
         }
     }
 
-    private void Rewrap()
+    // Returns a warning, or null if the newest key wraps the data key.
+    private string? Rewrap()
     {
         var keys = _file.Current;
         var previous = _key.Wrapped.KeyId;
+        if (keys.All.All(key => key.Id != previous))
+            return $"The encryption key file {keys.Path} no longer lists key {previous}, which the store is encrypted "
+                + "with. Put that key back from your copy: without it, the node cannot restart.";
+
         // After a failure the file may hold either form, so it is written even if the old key is the newest again.
-        if (previous == keys.Newest.Id && _lastError is null) return;
+        if (previous == keys.Newest.Id && !_hasFailed) return null;
         try
         {
             _key.Rewrap(keys, _path);
@@ -67,17 +77,19 @@ internal sealed class KeyRotation : IDisposable
         catch (Exception fault)
             when (fault is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException)
         {
-            if (_lastError != fault.Message)
-                Warn($"The data key in {_path} cannot be rewrapped, so keep key {previous} listed: {fault.Message}");
-            _lastError = fault.Message;
-            return;
+            _hasFailed = true;
+            return $"The data key in {_path} cannot be rewrapped, so keep key {previous} listed: {fault.Message}";
         }
 
-        _lastError = null;
+        _hasFailed = false;
         _log?.Invoke(new($"The data key in {_path} is now wrapped by key {keys.Newest.Id} instead of {previous}."));
-        if (keys.All.All(key => key.Id != previous))
-            Warn($"{keys.Path} no longer lists key {previous}, which earlier backups need.");
+        return null;
     }
 
-    private void Warn(string message) => _log?.Invoke(new(message, IsWarning: true));
+    private void Report(string? warning)
+    {
+        if (warning == _warning) return;
+        _warning = warning;
+        if (warning is not null) _log?.Invoke(new(warning, IsWarning: true));
+    }
 }

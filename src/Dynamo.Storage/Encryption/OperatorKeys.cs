@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Text;
 using Dynamo.Platform;
@@ -20,6 +21,9 @@ internal sealed class OperatorKey(byte[] bytes)
 /// <summary>The content of an encryption key file: one key per line in hexadecimal, newest first.</summary>
 internal sealed class OperatorKeys
 {
+    // A pipe can be read only once, but a process needs its keys several times.
+    private static readonly ConcurrentDictionary<string, ReloadableFile<OperatorKeys>> Pipes = new();
+
     private OperatorKeys(string path, List<OperatorKey> all)
     {
         Path = path;
@@ -45,13 +49,20 @@ internal sealed class OperatorKeys
         TryWatch(path, out var error) ?? throw new StorageOpenException($"The encryption key file {path} {error}.");
 
     /// <summary>Attempts to read a key file; returns null and a clause that completes "The file ...".</summary>
-    public static ReloadableFile<OperatorKeys>? TryWatch(string path, out string error) =>
-        ReloadableFile<OperatorKeys>.Open(
+    public static ReloadableFile<OperatorKeys>? TryWatch(string path, out string error)
+    {
+        error = "";
+        if (Pipes.TryGetValue(path, out var pipe)) return pipe;
+        var file = ReloadableFile<OperatorKeys>.OpenFileOrPipe(
             path, (byte[] bytes, out string clause) => Parse(path, bytes, out clause), out error);
+        return file is { IsPipe: true } ? Pipes.GetOrAdd(path, file) : file;
+    }
 
     /// <summary>Attempts to make the file durable, so that a power failure cannot lose a key that is in use.</summary>
     public void TrySync()
     {
+        // Opening a named pipe again would wait for another writer.
+        if (Pipes.ContainsKey(Path)) return;
         try
         {
             using (var file = File.OpenHandle(Path, share: FileShare.ReadWrite | FileShare.Delete))
@@ -69,7 +80,8 @@ internal sealed class OperatorKeys
     {
         const string Remedy = "create one with 'openssl rand -hex 32'";
         var keys = new List<OperatorKey>();
-        foreach (var (index, line) in SavedText.Decode(saved).Split('\n', StringSplitOptions.TrimEntries).Index())
+        var lines = SavedText.Decode(saved).Split(["\r\n", "\r", "\n"], StringSplitOptions.TrimEntries);
+        foreach (var (index, line) in lines.Index())
         {
             if (line.Length == 0 || line[0] == '#') continue;
             if (line.Length != 2 * OperatorKey.Length || !line.All(char.IsAsciiHexDigit))

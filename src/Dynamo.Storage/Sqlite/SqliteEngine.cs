@@ -87,6 +87,9 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
     /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
     public string? EncryptionKeyId => _key?.Wrapped.KeyId;
 
+    /// <inheritdoc cref="KeyRotation.Warning"/>
+    internal string? EncryptionWarning => _rotation?.Warning;
+
     string? IStorageEngine.UnsyncedSetting => _syncsToDisk ? null : "SqliteOptions.Sync = Process";
 
     public int Backlog => _writer.Queue.Backlog;
