@@ -65,9 +65,9 @@ internal static class RestoreCommand
                 if (!all && !parse.GetValue(force) && RestoreCheck.FindLoss(folder, parse.KeyFile(keyFile)) is { } loss)
                     throw new CommandFailure(ExitCode.Failure, loss);
                 using var plan = new RestorePlan(folder, all, parse.GetValue(allowStale), parse.KeyFile(keyFile));
-                var manifest = RestoredFolder.Write(
+                var manifest = StoreOwner.Preserving(parse.GetValue(data)!.FullName, () => RestoredFolder.Write(
                     folder, parse.GetValue(data)!.FullName, all, parse.GetValue(force), parse.KeyFile(keyFile),
-                    plan.FindRemovals);
+                    plan.FindRemovals));
                 if (session.WantsJson(parse)) session.Terminal.Json(manifest);
                 else session.Terminal.Text.WriteLine(
                     $"{manifest.Node} is ready to start from {parse.GetValue(data)!.FullName}: its backup of {manifest.TakenAt:u} with {manifest.Records} records"

@@ -171,6 +171,7 @@ internal static class StatusActions
         IReadOnlyList<SafetyFinding>? problems = null)
     {
         List<string> actions = [.. SafetyActions.Urgent(problems)];
+        actions.AddRange(EncryptionChecks.KeyFileProblems(rows.Select(static r => (r.Member.Name, r.Report))));
         List<string> unreachable = [.. rows.Where(static r => !r.Member.Reachable).Select(static r => r.Member.Name)];
         if (cluster.Membership?.Absence is { Length: > 0 } absence)
             actions.Add(cluster.Members.Any(member => member.Name == cluster.Self) ? absence

@@ -48,6 +48,8 @@ internal static class ClusterChecks
             }
 
             findings.AddRange(await CheckContacts(new SafetyClient(client, access), cancel));
+            foreach (var problem in EncryptionChecks.KeyFileProblems(reports))
+                findings.Add(Finding.Fail("encryption", problem, ""));
             if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);
             findings.Add(versions.Count > 1
                 ? Finding.Warn(
