@@ -2,12 +2,13 @@
 #
 # Build the image in a checkout of the source repository: docker build -f config/Dockerfile -t dynamo:0.6.0 .
 # Load it into a local cluster ('kind load docker-image dynamo:0.6.0', 'minikube image load dynamo:0.6.0'), or push it
-# to a registry and set its name below. Then create the secret. This certificate covers 16 pods, the client service and
-# localhost:
+# to a registry and set its name below. Then create the secret. The directory also gets the CA's private key, ca.pfx,
+# so keep it private and outside the checkout. This certificate covers 16 pods, the client services and localhost:
 #
-#   dynamo certificates create --host dynamo-http $(printf -- '--host dynamo-%d.dynamo ' {0..15})
+#   dynamo certificates create --dir "$HOME/dynamo-certificates" --host dynamo-http --host dynamo-tables \
+#     $(printf -- '--host dynamo-%d.dynamo ' {0..15})
 #   kubectl create secret generic dynamo --from-literal=key=$(openssl rand -hex 32) --from-literal=token=$(openssl rand -hex 16) \
-#     --from-file=certificates/node.pfx --from-file=certificates/ca.crt
+#     --from-file="$HOME/dynamo-certificates/node.pfx" --from-file="$HOME/dynamo-certificates/ca.crt"
 #   kubectl apply -f config/kubernetes.yaml
 #   kubectl exec dynamo-0 -- dotnet dynamo.dll status
 #
@@ -16,6 +17,8 @@
 #
 # Clients connect to https://dynamo-http:8098 and trust ca.crt. The DynamoDB endpoint is https://dynamo-http:8000. Its access
 # key has the ID "admin" and the token as its secret; add keys with fewer permissions for applications.
+# A pod that is cut off from the others stays in this service, because it can still serve ordinary buckets. To keep
+# DynamoDB calls away from it, see docs/operations/load-balancing.md#kubernetes.
 #
 # A pod becomes ready only once its node has its data, so rolling updates and evictions wait for it. A pod that is told to
 # stop first waits up to ten minutes until the others can do without it. See docs/operations/running.md#kubernetes.
@@ -118,7 +121,7 @@ spec:
     metadata:
       labels: { app: dynamo }
     spec:
-      # Must exceed drain-timeout plus the longest time that preStop takes.
+      # Must exceed shutdown-delay and drain-timeout, plus the longest time that preStop takes.
       terminationGracePeriodSeconds: 660
       securityContext:
         runAsNonRoot: true
@@ -174,6 +177,7 @@ spec:
             failureThreshold: 6
             # A node that does not respond is not worth waiting for in preStop.
             terminationGracePeriodSeconds: 30
+          # If you use only tables and consistent buckets, set "port: dynamodb" to take isolated pods out of the service.
           readinessProbe:
             httpGet: { path: /health/ready, port: http, scheme: HTTPS }
             periodSeconds: 5
