@@ -45,7 +45,7 @@ internal static class TableOperations
         {
             call.Sweeper.Wake();
             // Once the caller has the response, every node checks items against the new set of indexes.
-            await call.Catalog.Settle().ConfigureAwait(false);
+            await call.Catalog.Settle(table.Name).ConfigureAwait(false);
         }
 
         var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
@@ -66,7 +66,7 @@ internal static class TableOperations
         : throw ApiException.Validation("The parameter 'TableName' is required but was not present in the request");
 
     // Returns at least the given number of tables, unless fewer exist that the caller may read.
-    private static async Task<IReadOnlyList<TableDefinition>> ListReadable(ApiCall call, string? after, int count)
+    private static async Task<List<TableDefinition>> ListReadable(ApiCall call, string? after, int count)
     {
         List<TableDefinition> tables = [];
         for (var size = count; tables.Count < count; size = MaxListedTables)

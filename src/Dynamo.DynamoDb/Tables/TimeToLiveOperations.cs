@@ -15,7 +15,7 @@ internal static class TimeToLiveOperations
         await call.Catalog.Update(name, table => Change(table, attribute, isEnabled)).ConfigureAwait(false);
         call.Sweeper.Wake();
         // Once the caller has the response, no node begins to delete an item under the old setting.
-        if (!isEnabled) await call.Catalog.Settle().ConfigureAwait(false);
+        if (!isEnabled) await call.Catalog.Settle(name).ConfigureAwait(false);
         call.Response.WriteStartObject("TimeToLiveSpecification");
         call.Response.WriteString("AttributeName", attribute);
         call.Response.WriteBoolean("Enabled", isEnabled);
