@@ -175,6 +175,9 @@ internal sealed class NodeDirectory
         /// <summary>Whether the node has not responded to this client within the node timeout.</summary>
         public bool Suspected { get; set; }
 
+        /// <summary>Whether the node has missed a ping, for too short a time to be suspected.</summary>
+        public bool IsStalled { get; set; }
+
         /// <summary>Whether the node that sent the last snapshot cannot reach it.</summary>
         public bool ReportedUnreachable { get; set; }
 
@@ -183,8 +186,8 @@ internal sealed class NodeDirectory
 
         public bool IsHealthy => !IsDisconnected && !Suspected && !ReportedUnreachable;
 
-        /// <summary>Returns whether the node is only a last resort, because it is new or may be stopping.</summary>
-        public bool IsAvoided(Instant now) => IsNewMember || now < AvoidUntil;
+        /// <summary>Returns whether the node is only a last resort: it is new, stalled or may be stopping.</summary>
+        public bool IsAvoided(Instant now) => IsNewMember || IsStalled || now < AvoidUntil;
 
         /// <summary>Returns the round-trip time, or for a stalled node the time since it last responded.</summary>
         /// <remarks>A node is stalled if it takes longer than waiting for the farthest replica would explain.</remarks>
@@ -211,7 +214,7 @@ internal sealed class NodeDirectory
         public void OnMessage(Instant now)
         {
             LastHeard = _waitingSince = now;
-            IsNewMember = IsDisconnected = Suspected = ReportedUnreachable = false;
+            IsNewMember = IsDisconnected = IsStalled = Suspected = ReportedUnreachable = false;
         }
     }
 }

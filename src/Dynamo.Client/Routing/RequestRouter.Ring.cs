@@ -140,7 +140,7 @@ internal sealed partial class RequestRouter
         _unansweredRefreshes++;
     }
 
-    // Probes nodes that are disconnected, suspected, reported unreachable or new. They are avoided until they respond.
+    // Probes nodes that are disconnected, stalled, suspected, reported unreachable or new, until they respond.
     // Healthy nodes are probed too, until there are enough samples to estimate their distance.
     private void ProbeNodes(Instant now, List<RouterEffect> effects)
     {
@@ -148,7 +148,7 @@ internal sealed partial class RequestRouter
         for (var i = 0; i < (_nodes?.Count ?? 0); i++)
         {
             var health = _nodes!.HealthOf(i);
-            var isInUse = health is { IsHealthy: true, IsNewMember: false };
+            var isInUse = health is { IsHealthy: true, IsNewMember: false, IsStalled: false };
             if (isInUse && (health.Distance.IsKnown || !_settings.NeedsConnections)) continue;
             if (!isInUse || now - health.RingReceivedAt >= _settings.NodeTimeout / 2) Ping(_nodes.NodeAt(i), now, effects);
             _nextProbe = now + _settings.NodeTimeout;

@@ -9,6 +9,7 @@ namespace Dynamo.Client;
 ///   request --> the key's first healthy owner or a less loaded one; optionally any healthy node round-robin
 ///      | rejected without effect (NotReady, Overloaded, Unavailable) --> the next healthy node in preference order
 ///      | no message from the node for NodeTimeout --> suspect it; the next node, if resending is safe
+///      | a consistent request, and a ping unanswered --> avoid the node; the next node, if it is a read
 ///      | deadline --> TimedOut, with MayTakeEffect for a write that a node may have received
 ///      | no healthy node for NodeTimeout --> the linked cluster, if configured, until a local node responds
 /// </code>
@@ -320,7 +321,7 @@ internal sealed partial class RequestRouter
     // The time that a node may be unresponsive, extended for distant nodes.
     private TimeSpan TimeoutOf(NodeDirectory.Health? node) => _settings.NodeTimeout + ((node?.Distance.RoundTrip ?? TimeSpan.Zero) * RoundTripEstimator.TimeoutFactor);
 
-    private bool IsAlive(NodeId node) => _nodes?.Find(node) is { Suspected: false };
+    private bool IsAlive(NodeId node) => _nodes?.Find(node) is { Suspected: false, IsStalled: false };
 
     private void CheckProgress(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
@@ -346,9 +347,17 @@ internal sealed partial class RequestRouter
             return;
         }
 
-        var shouldResend = waited >= TimeoutOf(node) && routed.MayResend(_settings.Resend);
-        if (shouldResend && TryNext(routed, now, effects)) return;
-        ScheduleCheck(routed, now + (_settings.NodeTimeout / 4));
+        var (isOverdue, interval) = (waited >= TimeoutOf(node), _settings.NodeTimeout / 4);
+        if (node is not null && PingDelayOf(routed, node) is { } delay)
+        {
+            DetectStall(attempt, node, delay, now, effects);
+            isOverdue |= node.IsStalled;
+            // Older requests are checked less often, because an overloaded cluster has many of them.
+            if (now - attempt.Sent < interval) interval = Shorter(delay, interval);
+        }
+
+        if (isOverdue && routed.MayResend(_settings.Resend) && TryNext(routed, now, effects)) return;
+        ScheduleCheck(routed, now + interval);
     }
 
     // Sends the request to a node that has not been tried. Returns false if there is none.
@@ -365,14 +374,15 @@ internal sealed partial class RequestRouter
         // The only reachable nodes may be outside the preference list.
         if (chosen.IsNone && _nodes.NextHealthy(ref _roundRobinCursor, now) is var other and >= 0 && !routed.HasTried(_nodes.NodeAt(other))) chosen = _nodes.NodeAt(other);
         if (chosen.IsNone) return false;
-        var correlation = routed.Begin(chosen, _nodes.Find(chosen)!, now);
+        var health = _nodes.Find(chosen)!;
+        var correlation = routed.Begin(chosen, health, now);
         effects.Add(new RouterEffect.Send(chosen, correlation, WithTimeout(routed, now)));
-        ScheduleCheck(routed, now + (_settings.NodeTimeout / 2));
+        ScheduleCheck(routed, now + (PingDelayOf(routed, health) ?? (_settings.NodeTimeout / 2)));
         return true;
     }
 
-    // Returns the first healthy node of the preference list. A write goes to one that may be stopping only if there
-    // is no other, and a request goes to a suspected one only if, in addition, no node has rejected it.
+    // Returns the first healthy node of the preference list. A stalled one, or for a write one that may be stopping,
+    // is used only if there is no other, and a suspected one only if, in addition, no node has rejected the request.
     private NodeId NextUntried(RoutedRequest routed, ReadOnlySpan<int> list, Instant now)
     {
         NodeId avoided = default, suspected = default;
@@ -380,7 +390,7 @@ internal sealed partial class RequestRouter
         {
             var (node, health) = (_nodes!.NodeAt(index), _nodes.HealthOf(index));
             if (routed.HasTried(node) || health.IsDisconnected) continue;
-            if (health.IsHealthy && (!routed.IsWrite || now >= health.AvoidUntil)) return node;
+            if (health.IsHealthy && !health.IsStalled && (!routed.IsWrite || now >= health.AvoidUntil)) return node;
             if (health.IsHealthy && avoided.IsNone) avoided = node;
             if (!health.IsHealthy && suspected.IsNone && routed.Rejection is null) suspected = node;
         }
