@@ -182,6 +182,7 @@ internal sealed partial class ClientActor : UntypedActor
     private void ExecuteEffects()
     {
         if (_fallback is not null) ReportFallback();
+        if (!_isFallback) _status.IsAvailable = _router.IsAvailable;
         // Executing an effect may append more.
         for (var i = 0; i < _effects.Count; i++)
         {
@@ -361,6 +362,7 @@ internal sealed partial class ClientActor : UntypedActor
 
         var failing = _contacts.Where(static c => c.LastFailure is not null);
         _router.ContactErrors = string.Concat(failing.Select(static c => $" {c.Contact}: {c.LastFailure!.Message}."));
+        if (!_isFallback) _status.ContactErrors = _router.ContactErrors;
     }
 
     // Returns the node that sent the current message. Returns default if the message came through a receptionist, or

@@ -18,6 +18,20 @@ internal sealed class ClientStatus
         set => Volatile.Write(ref field, value);
     } = [];
 
+    /// <summary>Whether any node of the primary cluster is healthy.</summary>
+    public bool IsAvailable
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <inheritdoc cref="RequestRouter.ContactErrors"/>
+    public string ContactErrors
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = "";
+
     /// <inheritdoc cref="DynamoClient.IsUsingFallback"/>
     public bool IsUsingFallback
     {

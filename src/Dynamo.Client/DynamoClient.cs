@@ -30,6 +30,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
     private readonly ImmutableSortedDictionary<string, Resolver> _resolvers;
     private readonly ImmutableSortedDictionary<string, BucketIndex> _indexes;
     private readonly ClientStatus _status;
+    private readonly string _contacts;
     private readonly IValueFormat _format;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<string, bool> _bucketsWarnedAbout = new(StringComparer.Ordinal);
@@ -42,6 +43,7 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
         (Actor, Timeout, _log) = (actor, options.Timeout, log);
         (_asyncRequests, _status) = (asyncRequests, status);
         _resolvers = options.Resolvers.ToImmutableSortedDictionary(StringComparer.Ordinal);
+        _contacts = string.Join(", ", options.Contacts.Select(static contact => Contact.Parse(contact)));
         _indexes = options.Indexes;
         _format = options.Format;
         var reporter = new QuorumFallbackReporter(message => log.Warning("{0}", message), TimeProvider.System);
@@ -65,6 +67,11 @@ public sealed partial class DynamoClient : DataTypeStore, IAsyncDisposable
 
     /// <inheritdoc cref="ClientStatus.UnreachableMembers"/>
     internal IReadOnlyList<NodeId> UnreachableMembers => _status.UnreachableMembers;
+
+    /// <summary>An error message that names the contacts if no node responds; otherwise null.</summary>
+    internal string? ConnectionError => _status.IsAvailable
+        ? null
+        : $"No node responds. The contacts, which must be Akka.Remote ports, are {_contacts}.{_status.ContactErrors}";
 
     /// <summary>Returns the fallback configuration for applications that address a node's actors by path.</summary>
     /// <remarks>

@@ -31,4 +31,7 @@ public enum PersistenceFault
 
     /// <summary>The bucket type is missing or unsuitable, or the settings do not match the cluster's.</summary>
     Misconfigured,
+
+    /// <summary>A <see cref="JournalImport"/> could not read its source, or the target differs from it.</summary>
+    ImportFailed,
 }

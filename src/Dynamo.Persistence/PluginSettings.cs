@@ -22,7 +22,7 @@ internal sealed class PluginSettings
         BucketLabel = SourceOf("bucket").GetString("bucket", "");
         Serializer = plugin.GetString("serializer", "") is { Length: > 0 } name ? name : null;
         // The margin lets the plugin report the cause of a failure before Akka reports a bare timeout.
-        Timeout = plugin.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromSeconds(10)) * 0.8;
+        Timeout = plugin.GetTimeSpan("circuit-breaker.call-timeout", TimeSpan.FromSeconds(25)) * 0.8;
         try
         {
             Bucket = BucketName.Sorted(BucketType, BucketLabel);

@@ -13,7 +13,9 @@ public sealed partial class DynamoClient
     /// <inheritdoc/>
     public IAsyncEnumerable<DynamoEntry<T>> ReadRangeAsync<T>(
         string bucket, RangeQuery query, CancellationToken cancellationToken = default) =>
-        StreamRange<T>(RangeRequests.Of(bucket, query, continuation: null), cancellationToken);
+        StreamRange<T>(
+            RangeRequests.Of(bucket, query, continuation: null), query.FirstPageSize ?? FirstRangePage,
+            cancellationToken);
 
     /// <inheritdoc/>
     public async Task<DynamoPage<DynamoEntry<T>>> ReadRangePageAsync<T>(
@@ -55,9 +57,9 @@ public sealed partial class DynamoClient
     }
 
     private async IAsyncEnumerable<DynamoEntry<T>> StreamRange<T>(
-        RangeReadRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+        RangeReadRequest request, int firstPage, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (var limit = FirstRangePage; ; limit = Math.Min(limit * RangePageGrowth, RangeReadRequest.MaxLimit))
+        for (var limit = firstPage; ; limit = Math.Min(limit * RangePageGrowth, RangeReadRequest.MaxLimit))
         {
             var page = await FetchRange(request with { Limit = limit }, cancellationToken).ConfigureAwait(false);
             foreach (var item in page.Items)

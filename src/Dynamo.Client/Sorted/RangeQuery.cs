@@ -29,4 +29,7 @@ public sealed record RangeQuery(string PartitionKey)
 
     /// <summary>Whether the highest sort key comes first. <see cref="From"/> is still the lower bound.</summary>
     public bool Descending { get; init; }
+
+    /// <summary>The number of items that a stream fetches first, if the consumer knows how many it needs.</summary>
+    internal int? FirstPageSize { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
 using Dynamo.Client;
@@ -15,10 +16,19 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     public PluginSettings Settings => settings;
 
-    public Deadline NewDeadline() => new(settings.Timeout);
+    public Deadline NewDeadline() => new(settings.Timeout, failsFast: false, ConnectionError);
 
-    public async Task<Item> Read(string key, Deadline deadline) => ToItem(await Retry(deadline, client =>
-        client.ReadEntryAsync<RawBytes>(settings.Bucket, key, new ReadOptions { Timeout = deadline.NextAttempt() }))
+    /// <summary>Returns a deadline that also ends when the key is known to have no majority.</summary>
+    /// <remarks>
+    /// Akka delivers the results of all of a journal's writes in order, so one that waits delays every other entity.
+    /// Writes use this deadline, and so does everything for which a write can wait.
+    /// </remarks>
+    public Deadline NewFailFastDeadline(TimeSpan? limit = null) =>
+        new(limit ?? settings.Timeout, failsFast: true, ConnectionError);
+
+    public async Task<Item> Read(string key, Deadline deadline) => ToItem(await Retry(
+        deadline, isWrite: false, (client, timeout) =>
+            client.ReadEntryAsync<RawBytes>(settings.Bucket, key, new ReadOptions { Timeout = timeout }))
         .ConfigureAwait(false));
 
     /// <summary>Makes one attempt to replace a version. An empty version requires the key to be absent.</summary>
@@ -26,24 +36,25 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
     public async Task<string?> TryReplace(string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline)
     {
         var client = await Connect(deadline).ConfigureAwait(false);
+        var (sent, timeout) = (Stopwatch.GetTimestamp(), deadline.NextWriteAttempt());
         try
         {
-            return (await Replace(client, key, bytes, version, deadline).ConfigureAwait(false)).Version;
+            return (await Replace(client, key, bytes, version, timeout).ConfigureAwait(false)).Version;
         }
         catch (DynamoException fault) when (fault.IsTransient)
         {
-            await deadline.BackOff(fault).ConfigureAwait(false);
+            await deadline.BackOff(fault, sent, timeout).ConfigureAwait(false);
             return null;
         }
     }
 
     /// <summary>Stores an immutable item, unless its key already has one.</summary>
     public Task Create(string key, ReadOnlyMemory<byte> bytes, Deadline deadline) =>
-        Retry(deadline, client => Replace(client, key, bytes, version: "", deadline));
+        Retry(deadline, isWrite: true, (client, timeout) => Replace(client, key, bytes, version: "", timeout));
 
     /// <summary>Deletes an item, unless it has been replaced. Either way, that version is gone afterwards.</summary>
-    public Task Delete(Item item, Deadline deadline) => Retry(deadline, client =>
-        client.TryDeleteAsync(settings.Bucket, item.Key, item.Version, Within(deadline)));
+    public Task Delete(Item item, Deadline deadline) => Retry(deadline, isWrite: true, (client, timeout) =>
+        client.TryDeleteAsync(settings.Bucket, item.Key, item.Version, Within(timeout)));
 
     /// <summary>Deletes items in parallel, each with a deadline of its own.</summary>
     public Task DeleteAll(IAsyncEnumerable<Item> items) => Parallel.ForEachAsync(
@@ -81,7 +92,8 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     /// <summary>Returns the bucket's keys that match a predicate. A listing that fails starts again.</summary>
     public Task<List<string>> ListKeys(Func<string, bool> predicate) =>
-        Retry(NewDeadline(), client => client.ListKeysAsync(settings.Bucket).Where(predicate).ToListAsync().AsTask());
+        Retry(NewDeadline(), isWrite: false, (client, _) =>
+            client.ListKeysAsync(settings.Bucket).Where(predicate).ToListAsync().AsTask());
 
     /// <summary>Waits for the removal of unused items, which continues in the background if it takes long.</summary>
     /// <remarks>The operation that made them unused has taken effect, so it must not fail or time out here.</remarks>
@@ -110,18 +122,18 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     private static Item ToItem(DynamoEntry<RawBytes> entry) => new(entry.Key, entry.Value?.Bytes, entry.Version);
 
-    private static WriteOptions Within(Deadline deadline) => new() { Timeout = deadline.NextAttempt() };
+    private static WriteOptions Within(TimeSpan timeout) => new() { Timeout = timeout };
 
     private static RangeQuery After(RangeQuery query, string? key) => key is null ? query
         : query.Descending ? query with { To = SortedKey.Split(key).SortKey, ExcludeTo = true }
         : query with { From = SortedKey.Split(key).SortKey, ExcludeFrom = true };
 
     private async Task<ConditionalResult> Replace(
-        IDynamoClient client, string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline)
+        IDynamoClient client, string key, ReadOnlyMemory<byte> bytes, string version, TimeSpan timeout)
     {
         try
         {
-            return await client.TryReplaceAsync(settings.Bucket, key, new RawBytes(bytes), version, Within(deadline))
+            return await client.TryReplaceAsync(settings.Bucket, key, new RawBytes(bytes), version, Within(timeout))
                 .ConfigureAwait(false);
         }
         catch (DynamoException fault) when (fault.Outcome is TooLarge)
@@ -133,21 +145,26 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
         }
     }
 
-    private async Task<T> Retry<T>(Deadline deadline, Func<IDynamoClient, Task<T>> request)
+    private async Task<T> Retry<T>(Deadline deadline, bool isWrite, Func<IDynamoClient, TimeSpan, Task<T>> request)
     {
         var client = await Connect(deadline).ConfigureAwait(false);
         while (true)
         {
+            var timeout = isWrite ? deadline.NextWriteAttempt() : deadline.NextAttempt();
+            var sent = Stopwatch.GetTimestamp();
             try
             {
-                return await request(client).ConfigureAwait(false);
+                return await request(client, timeout).ConfigureAwait(false);
             }
             catch (DynamoException fault) when (fault.IsTransient)
             {
-                await deadline.BackOff(fault).ConfigureAwait(false);
+                await deadline.BackOff(fault, sent, timeout).ConfigureAwait(false);
             }
         }
     }
+
+    private string? ConnectionError() =>
+        (PluginContext.Of(system).ClientFor(settings.Contacts) as DynamoClient)?.ConnectionError;
 
     // A failed setup is repeated, so that the plugin works as soon as an administrator has created the type.
     private async ValueTask<IDynamoClient> Connect(Deadline deadline)

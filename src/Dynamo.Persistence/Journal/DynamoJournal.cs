@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
@@ -17,11 +18,20 @@ internal sealed class DynamoJournal : AsyncWriteJournal
     private readonly EventWriter _writer;
 
     public DynamoJournal(Config config)
+        : this(PluginDefaults.Apply(Context, config, DynamoPersistence.JournalPluginId))
     {
-        _items = new ItemStore(_system, new PluginSettings(_system, config));
+    }
+
+    private DynamoJournal(PluginSettings settings)
+    {
+        _items = new ItemStore(_system, settings);
         _reader = new EventReader(_items);
         _writer = new EventWriter(_items, _reader);
     }
+
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
+        PluginHealth.Check(_items, base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
@@ -29,11 +39,22 @@ internal sealed class DynamoJournal : AsyncWriteJournal
         var head = await _writer.ReadHead(new EntityKeys(persistenceId), _items.NewDeadline()).ConfigureAwait(false);
         if (head.Highest <= fromSequenceNr) _snapshotLoads.Remove(persistenceId);
         // Akka passes the sequence number of the recovered snapshot.
+        if (head.Highest == 0 && fromSequenceNr > 0)
+        {
+            _system.Log.Warning(
+                "Persistence ID '{0}' has a snapshot at {1} but no journal, and continues from that snapshot.",
+                persistenceId, fromSequenceNr);
+            _writer.AllowStartAfter(persistenceId, fromSequenceNr);
+            return fromSequenceNr;
+        }
+
         return head.Highest >= fromSequenceNr ? head.Highest : throw new DynamoPersistenceException(
             PersistenceFault.MissingData,
             $"'{persistenceId}' has a snapshot at {fromSequenceNr}, but its journal ends at {head.Highest}, as after "
-            + "an incomplete restore or copy. Restore or copy the bucket again, or accept the loss by deleting the "
-            + $"snapshots above {head.Highest}.");
+            + "an incomplete restore or copy. Restore or copy the bucket again. "
+            + (head.DeletedTo == 0
+                ? $"Deleting the snapshots above {head.Highest} instead returns the entity to that event."
+                : "Keep the snapshot, which may be the only state left."));
     }
 
     public override async Task ReplayMessagesAsync(
@@ -65,7 +86,7 @@ internal sealed class DynamoJournal : AsyncWriteJournal
     protected override async Task<IImmutableList<Exception?>?> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var deadline = _items.NewDeadline();
+        var deadline = _items.NewFailFastDeadline();
         List<Exception?> rejections = [];
         List<EventBatch> batches = [];
         foreach (var write in messages)
@@ -84,7 +105,7 @@ internal sealed class DynamoJournal : AsyncWriteJournal
 
     protected override Task DeleteMessagesToAsync(
         string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _writer.Delete(new EntityKeys(persistenceId), toSequenceNr, _items.NewDeadline());
+        _writer.Delete(new EntityKeys(persistenceId), toSequenceNr, _items.NewFailFastDeadline());
 
     // A rejected write becomes a batch without events, which still claims its sequence numbers.
     private EventBatch Serialize(EntityKeys keys, AtomicWrite write, out Exception? rejection)

@@ -19,6 +19,16 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
     // Each writer's last failed batch, without its records. An entry matters only until that actor has stopped.
     private readonly RecentCache<EventBatch> _failures = new(static _ => 0);
 
+    // The first heads of the entities that have recovered from a snapshot without a journal.
+    private readonly RecentCache<Head> _starts = new(static _ => 0);
+
+    /// <summary>Whether the heads that this writer appends to are marked as <see cref="Head.IsImported"/>.</summary>
+    public bool IsImport { get; init; }
+
+    /// <summary>Lets the first write of a journal follow a snapshot, as if the earlier events were deleted.</summary>
+    public void AllowStartAfter(string id, long sequenceNr) =>
+        _starts.Store(id, new Head { Highest = sequenceNr }.DeleteTo(sequenceNr));
+
     /// <summary>Returns the largest size of a batch's records.</summary>
     public int MaxBatchBytes(EntityKeys keys) => items.Settings.MaxValueBytes - Head.OverheadOf(keys);
 
@@ -74,10 +84,10 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
     private async Task Append(EventBatch batch, Deadline deadline)
     {
         var keys = batch.Keys;
-        var writeId = Random.Shared.NextInt64(1, long.MaxValue);
+        var writeId = Random.Shared.NextInt64(1, long.MaxValue) * (IsImport ? -1 : 1);
         var known = _heads.Find(keys.Id);
         if (known is null || known.Head.Highest != batch.First - 1)
-            known = await Load(keys, deadline).ConfigureAwait(false);
+            known = await LoadFor(batch, deadline).ConfigureAwait(false);
 
         // Every sequence number is claimed through the head, even by a rejected event. A writer whose first number
         // follows the highest one has therefore recovered or written everything before it.
@@ -94,10 +104,16 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
 
             // An attempt that is still in flight names a version that is no newer than the next attempt's, so at most
             // one of them applies.
-            known = await Load(keys, deadline).ConfigureAwait(false);
+            known = await LoadFor(batch, deadline).ConfigureAwait(false);
             if (known.Head.WriteId == writeId || await Contains(known.Head, batch).ConfigureAwait(false)) return;
         }
 
+        if (known.Head.Highest < batch.First - 1)
+            throw new DynamoPersistenceException(
+                PersistenceFault.MissingData,
+                $"The event {batch.First} of '{keys.Id}' cannot be stored, because the journal ends at "
+                + $"{known.Head.Highest}. If the cluster has been restored, start the actor again. To copy events "
+                + $"from another journal, use {nameof(JournalImport)}.");
         throw new DynamoPersistenceException(
             PersistenceFault.ConcurrentWriter,
             $"The event {batch.First} of '{keys.Id}' cannot be stored, because the journal ends at "
@@ -121,6 +137,14 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
             _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
             return to;
         }
+    }
+
+    private async Task<KnownHead> LoadFor(EventBatch batch, Deadline deadline)
+    {
+        var known = await Load(batch.Keys, deadline).ConfigureAwait(false);
+        return known.Head.Highest == 0 && _starts.Find(batch.Keys.Id) is { } start && start.Highest == batch.First - 1
+            ? new KnownHead(start, Flush: null)
+            : known;
     }
 
     private async Task<KnownHead> Load(EntityKeys keys, Deadline deadline)
@@ -154,8 +178,8 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         items.Create(keys.Chunk(head.Highest), new Chunk(head.FlushedTo, head.Highest, head.Tail).ToBytes(), deadline);
 
     private async Task<long> FlushInBackground(EntityKeys keys, Head head) => await items.LogFailure(
-        Flush(keys, head, items.NewDeadline()), "Events could not be moved to a chunk; a later write retries.", keys)
-        .ConfigureAwait(false) ? head.Highest : 0;
+        Flush(keys, head, items.NewFailFastDeadline()), "Events could not be moved to a chunk; a later write retries.",
+        keys).ConfigureAwait(false) ? head.Highest : 0;
 
     /// <summary>The latest head that this writer has read or stored.</summary>
     /// <param name="Head">The head.</param>

@@ -18,6 +18,9 @@ internal sealed record Head
     /// <summary>The random ID of the latest write, by which its writer recognizes it.</summary>
     public long WriteId { get; init; }
 
+    /// <summary>Whether an import made the latest write. Its IDs are negative.</summary>
+    public bool IsImported => WriteId < 0;
+
     /// <summary>See <see cref="EntityKeys.HashedId"/>.</summary>
     public string HashedId { get; init; } = "";
 

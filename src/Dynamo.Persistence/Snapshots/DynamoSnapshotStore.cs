@@ -17,10 +17,19 @@ internal sealed class DynamoSnapshotStore : SnapshotStore
     private SnapshotMetadata? _failedSave;
 
     public DynamoSnapshotStore(Config config)
+        : this(PluginDefaults.Apply(Context, config, DynamoPersistence.SnapshotPluginId))
     {
-        _items = new ItemStore(_system, new PluginSettings(_system, config));
+    }
+
+    private DynamoSnapshotStore(PluginSettings settings)
+    {
+        _items = new ItemStore(_system, settings);
         _snapshots = new SnapshotItems(_items);
     }
+
+    public override Task<PersistenceHealthCheckResult> CheckHealthAsync(
+        CancellationToken cancellationToken = default) =>
+        PluginHealth.Check(_items, base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     protected override async Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)

@@ -46,7 +46,8 @@ internal sealed class SnapshotItems(ItemStore items)
 
     /// <summary>Returns the header of the latest snapshot that matches the criteria, or null.</summary>
     public async Task<SnapshotHeader?> Select(EntityKeys keys, SnapshotSelectionCriteria criteria) =>
-        await Matching(keys, criteria).Select(SnapshotHeader.Of).FirstOrDefaultAsync().ConfigureAwait(false);
+        await Matching(keys, criteria, firstPageSize: 1).Select(SnapshotHeader.Of).FirstOrDefaultAsync()
+            .ConfigureAwait(false);
 
     /// <summary>Returns the latest snapshot that matches the criteria, or null.</summary>
     /// <exception cref="DynamoPersistenceException">That snapshot is incomplete.</exception>
@@ -86,11 +87,14 @@ internal sealed class SnapshotItems(ItemStore items)
 
     private static SnapshotHeader? HeaderIn(Item item) => item.Bytes is null ? null : SnapshotHeader.Of(item);
 
-    private IAsyncEnumerable<Item> Matching(EntityKeys keys, SnapshotSelectionCriteria criteria) =>
-        criteria.MaxSequenceNr < Math.Max(criteria.MinSequenceNr, 0)
-            ? AsyncEnumerable.Empty<Item>()
-            : items.ReadRange(keys.Snapshots(criteria.MinSequenceNr, criteria.MaxSequenceNr) with { Descending = true })
-                .Where(item => SnapshotHeader.Of(item).IsInTime(criteria));
+    private IAsyncEnumerable<Item> Matching(
+        EntityKeys keys, SnapshotSelectionCriteria criteria, int? firstPageSize = null)
+    {
+        if (criteria.MaxSequenceNr < Math.Max(criteria.MinSequenceNr, 0)) return AsyncEnumerable.Empty<Item>();
+        var range = keys.Snapshots(criteria.MinSequenceNr, criteria.MaxSequenceNr);
+        return items.ReadRange(range with { Descending = true, FirstPageSize = firstPageSize })
+            .Where(item => SnapshotHeader.Of(item).IsInTime(criteria));
+    }
 
     private async Task<SnapshotHeader> WritePieces(EntityKeys keys, SnapshotHeader header, Deadline deadline)
     {

@@ -15,6 +15,10 @@ internal sealed class Entity : ReceivePersistentActor
     private IActorRef _caller = ActorRefs.Nobody;
     private Exception? _rejection;
 
+    public Entity(string id, string journal, string snapshotStore)
+        : this(id, null, new TaskCompletionSource(), null) =>
+        (JournalPluginId, SnapshotPluginId) = (journal, snapshotStore);
+
     public Entity(string id, Recovery? recovery, TaskCompletionSource recovered, Func<Task>? onSnapshot)
     {
         PersistenceId = id;
@@ -42,6 +46,8 @@ internal sealed class Entity : ReceivePersistentActor
     public override string PersistenceId { get; }
 
     public override Recovery Recovery { get; }
+
+    public IActorRef Reference => Self;
 
     /// <summary>Persists groups of events in one call to the journal, each atomically.</summary>
     public void Write(IEnumerable<string[]> groups)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using Akka.Actor;
 using Akka.Configuration;
@@ -51,6 +52,7 @@ internal sealed class Application : IAsyncDisposable
             akka.stdout-loglevel = OFF
             akka.coordinated-shutdown.run-by-actor-system-terminate = off
             akka.persistence {
+              ask-timeout = 3m
               journal.plugin = "{{DynamoPersistence.JournalPluginId}}"
               journal.dynamo { circuit-breaker.call-timeout = 3m, recovery-event-timeout = 3m }
               snapshot-store.plugin = "{{DynamoPersistence.SnapshotPluginId}}"
@@ -66,6 +68,9 @@ internal sealed class Application : IAsyncDisposable
     }
 
     public ActorSystem System { get; }
+
+    /// <summary>The range queries and write options that the plugins have passed to the client.</summary>
+    public IEnumerable<object> Arguments => _proxy.Arguments;
 
     public DynamoReadJournal Queries => System.ReadJournalFor<DynamoReadJournal>(DynamoReadJournal.Identifier);
 
@@ -104,6 +109,8 @@ internal sealed class Application : IAsyncDisposable
 
         public IDynamoClient Target { get; set; } = null!;
 
+        public ConcurrentQueue<object> Arguments { get; } = new();
+
         public Interceptor Interceptor
         {
             set => Volatile.Write(ref _interceptor, value);
@@ -111,6 +118,7 @@ internal sealed class Application : IAsyncDisposable
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
+            if (args?.FirstOrDefault(static a => a is RangeQuery or WriteOptions) is { } seen) Arguments.Enqueue(seen);
             object? Call() => targetMethod!.Invoke(Target, BindingFlags.DoNotWrapExceptions, null, args, null);
             return targetMethod!.Name == nameof(IDynamoClient.TryReplaceAsync)
                 && Volatile.Read(ref _interceptor) is { } next

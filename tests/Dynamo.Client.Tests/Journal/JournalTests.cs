@@ -279,10 +279,36 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
     {
         var entity = await _left.Start(_id);
         await entity.Persist("a");
+        await entity.Run(e => e.SnapshotStore.Tell(new SaveSnapshot(new(_id, 2, DateTime.UtcNow), "a,b"), e.Reference));
+
+        Assert.Contains("snapshot at 2", await Fails(PersistenceFault.MissingData, _right.Start(_id)));
+    }
+
+    [Fact]
+    public async Task A_snapshot_without_a_journal_is_continued_by_one_incarnation()
+    {
+        var entity = await _left.Start(_id);
+        await entity.Persist("a", "b");
         await entity.Snapshot();
         await shared.Client.DeleteAsync(JournalCluster.Bucket, SortedKey.Of(_id, "head"));
+        var (winner, loser) = (await _right.Start(_id), await _left.Start(_id));
 
-        Assert.Contains("snapshot at 1", await Fails(PersistenceFault.MissingData, _right.Start(_id)));
+        await winner.PersistLarge(3, 6);
+
+        await Fails(PersistenceFault.ConcurrentWriter, loser.Persist("x"));
+        var state = await _left.Recover(_id);
+        Assert.Equal(["a", "b", .. Enumerable.Range(3, 4).Select(Large)], state.Events);
+        Assert.Equal(6, state.SequenceNr);
+    }
+
+    [Fact]
+    public async Task A_write_beyond_the_end_of_the_journal_reports_missing_events()
+    {
+        var entity = await _left.Start(_id);
+        await entity.Persist("a");
+        await shared.Client.DeleteAsync(JournalCluster.Bucket, SortedKey.Of(_id, "head"));
+
+        Assert.DoesNotContain("incarnation", await Fails(PersistenceFault.MissingData, entity.Persist("b")));
     }
 
     [Fact]

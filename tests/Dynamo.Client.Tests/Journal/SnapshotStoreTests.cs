@@ -86,6 +86,14 @@ public sealed class SnapshotStoreTests(JournalCluster shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_recovery_requests_only_one_snapshot()
+    {
+        await _app.Start(_id);
+
+        Assert.Equal(1, _app.Arguments.OfType<RangeQuery>().Last(static query => query.Descending).FirstPageSize);
+    }
+
+    [Fact]
     public async Task A_missing_piece_fails_the_recovery()
     {
         await shared.Client.DeleteAsync(JournalCluster.Bucket, (await shared.Keys(_id, "piece-"))[1]);
