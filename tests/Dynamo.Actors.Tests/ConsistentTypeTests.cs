@@ -41,6 +41,27 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_violated_invariant_stops_the_votes_of_one_group_although_the_actor_restarts()
+    {
+        var node = await Start(SyncMode.Full);
+        Assert.Equal("", await CreateType(node));
+        var ballot = new Ballot((long)Assert.IsType<Stored>(await node.Execute(Write)).Version!);
+        var group = new GroupId(Type, node.Ring.PartitionOf(Write.Key));
+        var other = Enumerable.Range(0, 100).Select(static i => Key.Of(Type, "b", $"{i}"))
+            .First(key => node.Ring.PartitionOf(key) != group.Partition);
+
+        // The row has a value, which reaping must never remove.
+        var remove = new TombstoneRemove(group, ballot.Epoch, [new Tombstone(Write.Key, ballot)]);
+        node.ActorSystem.ActorSelection("/user/dynamo/consensus").Tell(new FromNode(node.Self, remove));
+
+        await Eventually(() => node.Reading().InvariantViolations == 1);
+        Assert.IsType<NotFound>(await node.Execute(new GetRequest(other, GetOptions.None)));
+        Assert.IsType<Stored>(await node.Execute(Write with { Key = other }));
+        var brief = new PutOptions { Timeout = TimeSpan.FromMilliseconds(500) };
+        Assert.False((await node.Execute(Write with { Options = brief })).IsSuccess);
+    }
+
+    [Fact]
     public async Task A_write_in_flight_when_the_node_stops_has_an_unknown_outcome()
     {
         var node = await Start(SyncMode.Full);
