@@ -6,16 +6,13 @@ public class ClientCheckerTests
     private readonly ClientHistoryBuilder _history = new();
 
     [Theory]
-    [InlineData(typeof(ReplacedValuesStayAway), "hand-over-puts", "stall", 3)]
-    [InlineData(typeof(LatestWriteWins), "hand-over-puts", "stall", 68)]
-    [InlineData(typeof(RemovedPlacesStayAway), "hand-over-puts", "data-types", 72)]
-    [InlineData(typeof(AcknowledgedValuesStay), "replace-as-dead", "replace-living", 1)]
-    [InlineData(typeof(WhatStaysIsFound), "conceal-emptiness", "presence", 1)]
-    public void Each_checker_catches_a_planted_bug(Type checker, string bug, string profile, ulong first)
-    {
-        var name = ((Checker)Activator.CreateInstance(checker)!).Name;
-        Runs.AssertCaught(name, bug, profile, first);
-    }
+    [InlineData(typeof(ReplacedValuesStayAway), "hand-over-puts", "stall")]
+    [InlineData(typeof(LatestWriteWins), "hand-over-puts", "stall")]
+    [InlineData(typeof(RemovedPlacesStayAway), "hand-over-puts", "data-types")]
+    [InlineData(typeof(AcknowledgedValuesStay), "replace-as-dead", "replace-living")]
+    [InlineData(typeof(WhatStaysIsFound), "conceal-emptiness", "presence")]
+    public void Each_checker_catches_a_planted_bug(Type checker, string bug, string profile) =>
+        MutantSearch.AssertCaughtBy((Checker)Activator.CreateInstance(checker)!, bug, profile);
 
     [Fact]
     public void A_replaced_value_that_is_present_at_the_end_is_resurrected()

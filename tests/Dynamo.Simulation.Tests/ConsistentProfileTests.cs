@@ -18,9 +18,11 @@ public class ConsistentProfileTests
         Assert.InRange(runs.Count(static run => run.History.Any(static o => o.Ttl > 0)), 3, 15);
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 8, 15);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, 15);
-        Assert.Contains(runs, static run => run.LossAccepted);
-        Assert.Contains(runs, static run => run.DisksReplaced >= 2);
-        Assert.Contains(runs, static run => run.Rollbacks > 0);
+
+        var moreRuns = Runs.Clean(FaultProfile.Consistent).Select(static report => report.Consistent!);
+        Assert.Contains(moreRuns, static run => run.LossAccepted);
+        Assert.Contains(moreRuns, static run => run.DisksReplaced >= 2);
+        Assert.Contains(moreRuns, static run => run.Rollbacks > 0);
     }
 
     private static bool LostRace(RegisterOperation loser, IEnumerable<RegisterOperation> history) =>

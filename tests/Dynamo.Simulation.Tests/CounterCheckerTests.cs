@@ -45,7 +45,7 @@ public class CounterCheckerTests
     [InlineData("hand-to-two")]
     [InlineData("start-from-sum")]
     public void The_checker_catches_planted_counter_bugs(string bug) =>
-        Runs.AssertCaught(new CountersCountOnce().Name, bug, "calm", firstSeed: 1);
+        MutantSearch.AssertCaughtBy(new CountersCountOnce(), bug, "calm");
 
     private static Verdict Check(long value, long? shown, bool destroyed = false)
     {

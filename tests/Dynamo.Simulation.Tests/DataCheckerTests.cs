@@ -62,12 +62,12 @@ public class DataCheckerTests
     }
 
     [Theory]
-    [InlineData("lose-add", 4)]
-    [InlineData("forget-remove", 1)]
-    [InlineData("remove-unseen", 4)]
-    [InlineData("count-field-twice", 1)]
-    public void The_checker_catches_planted_set_and_map_bugs(string bug, ulong firstSeed) =>
-        Runs.AssertCaught(new SetsAndMapsMerge().Name, bug, FaultProfile.Data, firstSeed);
+    [InlineData("lose-add")]
+    [InlineData("forget-remove")]
+    [InlineData("remove-unseen")]
+    [InlineData("count-field-twice")]
+    public void The_checker_catches_planted_set_and_map_bugs(string bug) =>
+        MutantSearch.AssertCaughtBy(new SetsAndMapsMerge(), bug, FaultProfile.Data);
 
     private void Put(long began, long ended) =>
         Add(began, ended, new DataStep(City, IsRemove: false, "Oslo"), given: null);

@@ -17,19 +17,13 @@ public static class Runs
         string profile, ulong seed, int? nodes = null, int? ops = null, string? mutant = null, int longValues = 0,
         int roundTrip = 0)
     {
-        var command = $"dynamo simulate --profile {profile} --seed {seed}"
-            + $"{Option("nodes", nodes)}{Option("ops", ops)}{Option("mutant", mutant)}"
-            + $" --seeds 1 --long-values {longValues} --round-trip {roundTrip} --trace";
+        var options = new RunOptions(profile, seed, nodes, ops, mutant, longValues, roundTrip);
+        var command = options.Command;
         return Reports.GetOrAdd(command, new Lazy<SimulationReport>(Simulate)).Value;
 
         SimulationReport Simulate()
         {
-            var environment = SimulationEnvironment.Draw(seed, FaultProfile.Find(profile)!, nodes, ops) with
-            {
-                LongValues = longValues,
-                RoundTrip = TimeSpan.FromMilliseconds(roundTrip),
-            };
-            var report = SimulationRun.CarryOut(environment, mutant);
+            var report = options.Simulate();
             Commands.Add(report, command);
             return report;
         }
@@ -43,12 +37,14 @@ public static class Runs
             report.ExitCode == SimulationReport.Clean, string.Join('\n', [command, .. report.Findings.Take(10)]));
     }
 
-    /// <summary>Asserts that a checker reports a planted bug in one of 200 consecutive seeds.</summary>
-    public static void AssertCaught(string checker, string bug, string profile, ulong firstSeed) => Assert.True(
-        Enumerable.Range(0, 200)
-            .SelectMany(i => Of(profile, firstSeed + (ulong)i, mutant: bug).Verdict.Findings)
-            .Any(finding => finding.Checker == checker),
-        $"The checker \"{checker}\" did not catch {bug}.");
-
-    private static string Option(string name, object? value) => value is null ? "" : $" --{name} {value}";
+    /// <summary>Runs the first 100 seeds of a profile as they are enumerated, and asserts that each is clean.</summary>
+    public static IEnumerable<SimulationReport> Clean(string profile)
+    {
+        for (var seed = 1UL; seed <= 100; seed++)
+        {
+            var report = Of(profile, seed);
+            AssertClean(report);
+            yield return report;
+        }
+    }
 }

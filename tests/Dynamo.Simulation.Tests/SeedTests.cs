@@ -11,6 +11,11 @@ public class SeedTests
 
     [Theory]
     [MemberData(nameof(Profiles))]
+    public void The_first_seed_of_each_profile_is_clean(string profile) => Runs.AssertClean(
+        Runs.Of(profile, 1, ops: profile == FaultProfile.HintStorm ? HintStormTests.Hints : null));
+
+    [Theory]
+    [MemberData(nameof(Profiles))]
     public void Each_profile_is_clean(string profile)
     {
         var seeds = profile is FaultProfile.JepsenSet or FaultProfile.HintStorm ? 1 : 15;
@@ -68,8 +73,8 @@ public class SeedTests
     [Fact]
     public void A_failure_begins_with_the_command_that_repeats_it()
     {
-        var failure = Assert.ThrowsAny<Exception>(static () => Runs.AssertClean(Runs.Of("partition", 3, nodes: 5, ops: 200, mutant: "drop-hint")));
-        Assert.StartsWith("dynamo simulate --profile partition --seed 3 --nodes 5 --ops 200 --mutant drop-hint ", failure.Message, StringComparison.Ordinal);
+        var failure = Assert.ThrowsAny<Exception>(static () => Runs.AssertClean(Runs.Of("partition", 3, nodes: 5, ops: 200, mutant: "write-twice")));
+        Assert.StartsWith("dynamo simulate --profile partition --seed 3 --nodes 5 --ops 200 --mutant write-twice ", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

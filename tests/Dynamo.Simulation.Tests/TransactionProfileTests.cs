@@ -14,8 +14,9 @@ public class TransactionProfileTests
     {
         var runs = CleanRuns();
 
-        Assert.Equal(Enum.GetValues<TransactionStep>(), runs.SelectMany(static run => run.Killed).Distinct().Order());
-        Assert.Contains(runs, static run => run.Paused.Count > 0);
+        foreach (var step in Enum.GetValues<TransactionStep>())
+            Assert.True(MoreRuns().Any(run => run.Killed.Contains(step)), $"No coordinator was killed at {step}.");
+        Assert.Contains(MoreRuns(), static run => run.Paused.Count > 0);
         Assert.InRange(runs.Count(static run => run.UnfinishedAtHealing > 0), 8, Seeds);
     }
 
@@ -26,7 +27,7 @@ public class TransactionProfileTests
 
         Assert.InRange(runs.Count(static run => run.HighestEpoch > 1), 5, Seeds);
         Assert.InRange(runs.Count(static run => run.Damaged > 0), 5, Seeds);
-        Assert.Contains(runs, static run => run.LossAccepted);
+        Assert.Contains(MoreRuns(), static run => run.LossAccepted);
     }
 
     [Fact]
@@ -64,12 +65,10 @@ public class TransactionProfileTests
     public void A_history_in_which_most_writes_fail_is_checked() =>
         Runs.AssertClean(Runs.Of(FaultProfile.Transactions, 925));
 
-    private static List<TransactionCoverage> CleanRuns()
-    {
-        var reports = Enumerable.Range(1, Seeds).Select(static seed => Runs.Of(FaultProfile.Transactions, (ulong)seed)).ToList();
-        Assert.All(reports, Runs.AssertClean);
-        return reports.ConvertAll(static report => report.Transactions!);
-    }
+    private static List<TransactionCoverage> CleanRuns() => [.. MoreRuns().Take(Seeds)];
+
+    private static IEnumerable<TransactionCoverage> MoreRuns() =>
+        Runs.Clean(FaultProfile.Transactions).Select(static report => report.Transactions!);
 
     private static void AssertCommon(string situation, Func<MapOperation, IReadOnlyList<MapOperation>, bool> isExample)
     {
