@@ -8,13 +8,13 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A rolling upgrade from the latest release, while clients write consistent keys and watch them.</summary>
+/// <summary>A rolling upgrade from the latest release, while clients use tables, consistent keys and a watch.</summary>
 [Collection(PackageFixture.Collection)]
 public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = UpgradedCluster.Nodes;
     private static readonly string Bucket = BucketName.Of("accounts", "upgrade");
-    private readonly UpgradedCluster _cluster = new(outside.Folder, output);
+    private readonly UpgradedCluster _cluster = new(outside.Folder, output, servesTables: true);
     private readonly ConcurrentDictionary<string, byte> _created = new(), _watched = new();
     private readonly List<long> _revisions = [];
     private int _unknownIncrements;
@@ -22,16 +22,19 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
     public void Dispose() => _cluster.Dispose();
 
     [ReleaseFact]
-    public async Task No_consistent_write_is_lost_and_a_watch_misses_no_key()
+    public async Task No_write_is_lost_no_transaction_is_torn_and_a_watch_misses_no_key()
     {
-        var oldProgram = await outside.BuildRelease(ReleaseFactAttribute.Latest);
+        var oldProgram = await Release.Latest.NodeProgram();
         for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
         await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
         await Eventually("every node has the bucket type", CreateType);
+        using var tables = new TableLoad(_cluster.DynamoDbUrls);
+        await tables.CreateTable();
         using var system = ActorSystem.Create("shop", "akka.loglevel = ERROR");
         await using var client = DynamoClient.Start(system, new DynamoClientOptions { Contacts = _cluster.Contacts });
         using CancellationTokenSource stopWrites = new(), stopWatch = new();
         var (watch, writes) = (Watch(client, stopWatch.Token), Write(client, stopWrites.Token));
+        var tableWrites = tables.Run(stopWrites.Token);
 
         for (var node = 0; node < Nodes; node++)
         {
@@ -41,13 +44,24 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
             if (node != 1 && !OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
             _cluster.Start(node, outside.NodeProgram);
             await Eventually($"node{node + 1} is back", _cluster.IsFullyConnected);
+            if (node > 0) continue;
+
+            // Until the last node is upgraded, an upgraded one can be rolled back.
+            foreach (var program in (string[])[oldProgram, outside.NodeProgram])
+            {
+                await WaitForWrites();
+                if (!OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
+                _cluster.Start(node, program);
+                await Eventually("node1 is back with the other version", _cluster.IsFullyConnected);
+            }
         }
 
         await Eventually("the cluster uses the new protocol level", UsesNewestLevel);
         await WaitForWrites();
         await stopWrites.CancelAsync();
-        await writes;
+        await Task.WhenAll(writes, tableWrites);
 
+        await tables.Verify();
         foreach (var key in _created.Keys) Assert.Equal(key, await client.ReadAsync<string>(Bucket, key));
         var count = await client.ReadAsync<int>(Bucket, "counter");
         Assert.InRange(count, _revisions.Count, _revisions.Count + _unknownIncrements);
@@ -56,10 +70,13 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         await stopWatch.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
 
-        Task WaitForWrites()
+        async Task WaitForWrites()
         {
-            var target = _created.Count + 20;
-            return Eventually("more writes are acknowledged", () => writes.IsCompleted || _created.Count >= target);
+            var (target, before) = (_created.Count + 20, tables.Acknowledged);
+            await Eventually("more writes are acknowledged", () => writes.IsCompleted || _created.Count >= target);
+            await Eventually(
+                "every node commits more transactions",
+                () => tableWrites.IsCompleted || tables.Acknowledged.Zip(before, (now, then) => now - then).Min() >= 5);
         }
     }
 

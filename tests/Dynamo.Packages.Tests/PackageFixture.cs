@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.IO.Compression;
 using System.Xml.Linq;
 using Dynamo.Build;
 
@@ -87,20 +86,6 @@ public sealed class PackageFixture : IAsyncLifetime
             lines.Enqueue(line ?? "");
             if (line?.TrimStart().StartsWith(ready, StringComparison.Ordinal) == true) found.TrySetResult(line);
         }
-    }
-
-    /// <summary>Builds the node program of a release.</summary>
-    public async Task<string> BuildRelease(string commit)
-    {
-        var (archive, sources) = (Path.Combine(Folder, $"{commit}.zip"), Path.Combine(Folder, commit));
-        await Run("git", "-C", Checkout, "archive", "--format=zip", "-o", archive, commit);
-        await ZipFile.ExtractToDirectoryAsync(archive, sources);
-        // Advisories and analyzer rules published since that release must not fail the build.
-        await Run(
-            "dotnet", "build", Path.Combine(sources, "src", "Dynamo.Node"), "-c", "Release", "-v:quiet", "-nologo",
-            "-p:NuGetAudit=false", "-p:RunAnalyzers=false", "-p:GenerateDocumentationFile=false", "-p:DebugType=none",
-            "-m:1");
-        return Path.Combine(sources, "src", "Dynamo.Node", "bin", "Release", "net10.0", "Dynamo.Node.dll");
     }
 
     private async Task<string> Unpack()

@@ -90,6 +90,15 @@ public sealed class PackageTests(PackageFixture outside)
     }
 
     [Fact]
+    public void The_tool_has_native_libraries_only_for_servers_and_desktops()
+    {
+        using var package = ZipFile.OpenRead(Directory.GetFiles(outside.Packages, "Dynamo.Cli.*.nupkg").Single());
+        var systems = package.Entries.Select(static e => Regex.Match(e.FullName, "/runtimes/([a-z]+)[^/]*/native"))
+            .Where(static match => match.Success).Select(static match => match.Groups[1].Value);
+        Assert.Equal(["linux", "osx", "win"], systems.Distinct().Order());
+    }
+
+    [Fact]
     public void Each_package_has_a_readme_license_tags_and_symbols()
     {
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Dynamo.Build;
 using Dynamo.Testing;
 
 namespace Dynamo.Packages.Tests;
@@ -38,6 +39,15 @@ public sealed class TarballTests(PackageFixture outside) : IAsyncLifetime
 
         string Link(string program) =>
             File.CreateSymbolicLink(Path.Combine(_installed, "..", program), Path.Combine(_installed, "bin", program)).FullName;
+    }
+
+    [UnixFact("curl")]
+    public async Task It_passes_the_smoke_test_of_the_release_workflow()
+    {
+        var (script, version) = (Repository.At(".ci/smoke-test"), Tarball.Name.Split('-', 2)[1]);
+        var output = await outside.Run(
+            "env", $"HTTP_PORT={FreePorts.NextRow(1)}", "bash", script, "archive", $"{_installed}.tar.gz", version);
+        Assert.Contains($"The archive of version {version} works.", output, StringComparison.Ordinal);
     }
 
     [Fact]

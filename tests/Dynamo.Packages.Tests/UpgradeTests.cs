@@ -21,7 +21,7 @@ public sealed class UpgradeTests(PackageFixture outside, ITestOutputHelper outpu
     [ReleaseFact]
     public async Task New_features_are_enabled_after_the_last_node_is_upgraded_and_no_write_is_lost()
     {
-        var oldProgram = await outside.BuildRelease(ReleaseFactAttribute.First);
+        var oldProgram = await Release.First.NodeProgram();
         for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
         await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
         using var stop = new CancellationTokenSource();

@@ -6,16 +6,19 @@ using Xunit.Abstractions;
 namespace Dynamo.Packages.Tests;
 
 /// <summary>Three node processes on loopback, each of which can be started with any version.</summary>
-internal sealed class UpgradedCluster(string folder, ITestOutputHelper output) : IDisposable
+internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, bool servesTables = false) : IDisposable
 {
     public const int Nodes = 3;
     private readonly LaunchedProcess?[] _nodes = new LaunchedProcess?[Nodes];
     private readonly ConcurrentQueue<string> _log = new();
     private readonly int _port = FreePorts.NextRow(Nodes);
+    private readonly int[] _tablePorts = FreePorts.Next(Nodes);
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(30) };
 
     public string[] Contacts => [RemoteAddressOf(0), RemoteAddressOf(1)];
+
+    public IEnumerable<string> DynamoDbUrls => _tablePorts.Select(static port => $"http://127.0.0.1:{port}");
 
     public Uri Url(int node, string path) => new($"http://127.0.0.1:{_port + node}{path}");
 
@@ -27,6 +30,7 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output) :
             $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
             $"dynamo.storage.folder={Path.Combine(folder, $"upgraded{_port + node}")}",
             $"dynamo.cluster.members=[{string.Join(',', members)}]");
+        if (servesTables) arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
         _nodes[node] = new LaunchedProcess(["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"));
     }

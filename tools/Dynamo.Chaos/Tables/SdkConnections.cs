@@ -17,16 +17,20 @@ internal sealed class SdkConnections : IDisposable
     private readonly SortedSet<string> _unexpected = new(StringComparer.Ordinal);
 
     public SdkConnections(Testbed bed, int nodes)
+        : this(bed.HttpHandler(), Enumerable.Range(0, nodes).Select(bed.DynamoDbUrl))
+    {
+    }
+
+    public SdkConnections(SocketsHttpHandler sockets, IEnumerable<string> urls)
     {
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
-        var sockets = bed.HttpHandler();
         sockets.UseProxy = false;
         _http = new HttpClient(new SingleAttemptHandler(sockets));
-        _clients = [.. Enumerable.Range(0, nodes).Select(node => new AmazonDynamoDBClient(
+        _clients = [.. urls.Select(url => new AmazonDynamoDBClient(
             new BasicAWSCredentials("chaos", "chaos"),
             new AmazonDynamoDBConfig
             {
-                ServiceURL = bed.DynamoDbUrl(node),
+                ServiceURL = url,
                 AuthenticationRegion = "us-east-1",
                 MaxErrorRetry = 0,
                 HttpClientFactory = new SharedClient(_http),

@@ -1,0 +1,128 @@
+using System.Collections.Concurrent;
+using Amazon.DynamoDBv2;
+using Amazon.DynamoDBv2.Model;
+using Dynamo.Chaos.Tables;
+using Dynamo.Simulation.Linearizability;
+using Item = System.Collections.Generic.Dictionary<string, Amazon.DynamoDBv2.Model.AttributeValue>;
+
+namespace Dynamo.Packages.Tests;
+
+/// <summary>Writes to an indexed table through every node, and checks the table against the responses.</summary>
+internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
+{
+    private const string Total = "orders", Hits = "hits";
+    private readonly SdkConnections _nodes = new(new SocketsHttpHandler(), urls);
+    private readonly ConcurrentDictionary<long, RegisterOutcome> _orders = new(), _hits = new();
+
+    /// <summary>The number of transactions that each node has acknowledged.</summary>
+    public int[] Acknowledged =>
+    [
+        .. Enumerable.Range(0, _nodes.Count).Select(node =>
+            _orders.Count(order => order.Key % _nodes.Count == node && order.Value == RegisterOutcome.Ok)),
+    ];
+
+    public void Dispose() => _nodes.Dispose();
+
+    public Task CreateTable() => Retry(0, static async client =>
+    {
+        if ((await client.ListTablesAsync()).TableNames is null or [])
+            await client.CreateTableAsync(ChaosTable.Create());
+        var table = (await client.DescribeTableAsync(ChaosTable.Name)).Table;
+        return table.TableStatus == TableStatus.ACTIVE ? table : null!;
+    });
+
+    /// <summary>Runs one writer for each node, so that different versions contend for the same items.</summary>
+    public Task Run(CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, _nodes.Count).Select(node => Write(node, stop)));
+
+    public async Task Verify()
+    {
+        for (var node = 0; node < _nodes.Count; node++)
+        {
+            var items = await Scan(node, null);
+            var stored = OrdersIn(items);
+            Assert.Empty(IdsOf(_orders, RegisterOutcome.Ok).Except(stored));
+            Assert.Empty(stored.Except(IdsOf(_orders, RegisterOutcome.Ok, RegisterOutcome.Unknown)));
+            Assert.Equal(stored.Count, items.Sum(static item => ChaosTable.NumberOf(item, Total)));
+            Assert.InRange(
+                items.Sum(static item => ChaosTable.NumberOf(item, Hits)),
+                Math.Max(1, IdsOf(_hits, RegisterOutcome.Ok).Count),
+                IdsOf(_hits, RegisterOutcome.Ok, RegisterOutcome.Unknown).Count);
+            Assert.Equal(stored, OrdersIn(await Scan(node, ChaosTable.Local)));
+            await Eventually(
+                "the global index has every item",
+                async () => stored.SequenceEqual(OrdersIn(await Scan(node, ChaosTable.Global))));
+        }
+
+        Assert.Empty(_nodes.UnexpectedResponses);
+    }
+
+    private static List<long> IdsOf(ConcurrentDictionary<long, RegisterOutcome> writes, params RegisterOutcome[] any) =>
+        [.. writes.Where(write => any.Contains(write.Value)).Select(static write => write.Key)];
+
+    private static List<long> OrdersIn(List<Item> items) =>
+        [.. items.Select(static item => ChaosTable.NumberOf(item, ChaosTable.Writer)).Where(id => id > 0).Order()];
+
+    // A transaction stores an order and counts it, so the counters differ from the orders if it is torn.
+    private static TransactWriteItemsRequest Order(long id) => new()
+    {
+        TransactItems =
+        [
+            new() { Put = new() { TableName = ChaosTable.Name, Item = ChaosTable.ItemOf($"order{id}", id) } },
+            new()
+            {
+                Update = new()
+                {
+                    TableName = ChaosTable.Name,
+                    Key = ChaosTable.KeyOf($"counter{id % 4}"),
+                    UpdateExpression = $"ADD {Total} :one",
+                    ExpressionAttributeValues = new() { [":one"] = ChaosTable.Number(1) },
+                },
+            },
+        ],
+    };
+
+    private static UpdateItemRequest Hit() => new()
+    {
+        TableName = ChaosTable.Name,
+        Key = ChaosTable.KeyOf("counter0"),
+        UpdateExpression = $"ADD {Hits} :one",
+        ExpressionAttributeValues = new() { [":one"] = ChaosTable.Number(1) },
+    };
+
+    private async Task Write(int node, CancellationToken stop)
+    {
+        var never = CancellationToken.None;
+        for (long id = _nodes.Count + node; !stop.IsCancellationRequested; id += _nodes.Count)
+        {
+            _orders[id] = (await _nodes.Send(node, client => client.TransactWriteItemsAsync(Order(id), never))).Outcome;
+            _hits[id] = (await _nodes.Send(node, client => client.UpdateItemAsync(Hit(), never))).Outcome;
+            await Task.Delay(100, never);
+        }
+    }
+
+    private Task<List<Item>> Scan(int node, ChaosIndex? index) => Retry(node, async client =>
+    {
+        var request = new ScanRequest(ChaosTable.Name)
+        {
+            IndexName = index?.Name,
+            ConsistentRead = index != ChaosTable.Global,
+        };
+        List<Item> items = [];
+        await foreach (var page in client.Paginators.Scan(request).Responses) items.AddRange(page.Items ?? []);
+        return items;
+    });
+
+    private async Task<T> Retry<T>(int node, Func<IAmazonDynamoDB, Task<T>> request)
+        where T : class
+    {
+        T? response = null;
+        await Eventually($"node{node + 1} serves the table", async () =>
+        {
+            response = (await _nodes.Send(node, request)).Response;
+            Assert.Empty(_nodes.UnexpectedResponses);
+            return response is not null;
+        });
+        return response!;
+    }
+}
