@@ -1,6 +1,6 @@
 name: Release
 
-# Builds the files of a release as workflow artifacts. Publishing them is a manual step.
+# Tests a tagged commit and builds the files of its release as workflow artifacts. Publishing them is a manual step.
 on:
   push:
     tags: ['v*']
@@ -10,7 +10,31 @@ permissions:
   contents: read
 
 jobs:
+  version:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      version: ${{ steps.tag.outputs.version }}
+    steps:
+      - uses: actions/checkout@v4
+      - name: Take the version from the tag
+        id: tag
+        run: |
+          version=${GITHUB_REF#refs/tags/v}
+          if ! grep -qF "<Version>$version</Version>" Directory.Build.props; then
+            echo "::error::$GITHUB_REF must be a tag vVERSION, with the version in Directory.Build.props."
+            exit 1
+          fi
+          echo "version=$version" >> "$GITHUB_OUTPUT"
+
+  test:
+    needs: version
+    uses: ./.github/workflows/ci.yml
+
   archive:
+    needs: [version, test]
+    env:
+      RELEASE: ${{ needs.version.outputs.version }}
     strategy:
       fail-fast: false
       matrix:
@@ -30,10 +54,7 @@ jobs:
         with:
           global-json-file: global.json
       - run: dotnet run -c Release --project tools/Dynamo.Build -- tarball --runtime ${{ matrix.runtime }}
-      - name: Check that both programs start
-        run: |
-          tar -xzf artifacts/*.tar.gz
-          dynamo-*/lib/dynamo doctor --reference > /dev/null
+      - run: .ci/smoke-test archive artifacts/*.tar.gz "$RELEASE"
       - uses: actions/upload-artifact@v4
         with:
           name: dynamo-${{ matrix.runtime }}
@@ -41,6 +62,9 @@ jobs:
           if-no-files-found: error
 
   packages:
+    needs: [version, test]
+    env:
+      RELEASE: ${{ needs.version.outputs.version }}
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -48,8 +72,13 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
-      - run: dotnet pack Packages.slnf -c Release -o artifacts
+      - run: dotnet pack Packages.slnf -c Release -o artifacts -p:Version="$RELEASE"
+      - name: Install and run the tool
+        run: |
+          dotnet tool install Dynamo.Cli --version "$RELEASE" --source artifacts --tool-path "$RUNNER_TEMP/tool"
+          "$RUNNER_TEMP/tool/dynamo" doctor --reference > /dev/null
       - run: ./build.sh tarball
+      - run: .ci/smoke-test archive artifacts/*.tar.gz "$RELEASE"
       - uses: actions/upload-artifact@v4
         with:
           name: dynamo-packages
@@ -57,12 +86,16 @@ jobs:
           if-no-files-found: error
 
   image:
+    needs: [version, test]
+    env:
+      RELEASE: ${{ needs.version.outputs.version }}
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: docker build -f config/Dockerfile -t dynamo .
-      - run: docker save dynamo | gzip > dynamo-image.tar.gz
+      - run: docker build -f config/Dockerfile -t "dynamo:$RELEASE" .
+      - run: .ci/smoke-test image "dynamo:$RELEASE" "$RELEASE"
+      - run: docker save -o dynamo-image.tar "dynamo:$RELEASE" && gzip dynamo-image.tar
       - uses: actions/upload-artifact@v4
         with:
           name: dynamo-image

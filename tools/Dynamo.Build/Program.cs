@@ -2,12 +2,17 @@ using Dynamo.Build;
 
 const string Usage = """
     Usage:
-      ./build.sh test [--quick] [--filter EXPRESSION]
-          Builds everything and runs every test. EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring.
-          --quick leaves out slow tests, such as those that start node processes or a browser.
+      ./build.sh test [--quick | --long | --all] [--filter EXPRESSION]
+          Builds everything and runs the tests of every feature, except for those in tests/long-tests.txt.
+          --all adds the analyzers and the long tests: packaging, upgrades, planted bugs and large batches of seeds.
+          --long runs only what --all adds.
+          --quick leaves out slow tests too, such as those that start node processes or a browser.
+          EXPRESSION is dotnet test's own, such as FullyQualifiedName~Ring. By default it also selects long tests.
           Tests are reported as skipped if their Akka.NET packages are unavailable, as are the console's tests if
           Chromium is not found (set CHROMIUM if it is not on the PATH).
           The last line is "N passed, N failed, N skipped"; the exit code is 0 when nothing failed.
+      ./build.sh explore [--minutes 10] [--profile consistent,transactions,...]
+          Builds, simulates random seeds of every profile, and prints the command that reproduces each failure.
       ./build.sh up [--nodes 3] [--http 8098] [--dynamodb 8000] [--data ./data] [--embedded] [...]
           Builds, starts a cluster on this machine and prints a line that begins "ready:" once it can be used.
           Node i serves HTTP on port http + i - 1. Ctrl-C or SIGTERM stops all of it.
@@ -35,6 +40,8 @@ switch (verb)
         return 0;
     case "test":
         return TestVerb.Run(args[1..]);
+    case "explore":
+        return ProgramLauncher.Start("tests/Dynamo.Simulation.Tests/Dynamo.Simulation.Tests.csproj", args);
     case "up":
         return UpVerb.Run(args[1..]);
     case "chaos":

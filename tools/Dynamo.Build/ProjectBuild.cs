@@ -8,15 +8,20 @@ internal static partial class ProjectBuild
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
-    private static readonly string[] QuietOptions = ["-c", Repository.Configuration, "-v:quiet", "-tl:off", "-nologo"];
+    private static readonly string[] Options = ["-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo"];
 
-    /// <summary>Restores and builds the whole solution.</summary>
-    public static DotNetRun Solution(CompilerServer compiler) =>
-        DotNet.Run(Limit, ["build", Repository.Solution, .. QuietOptions, .. compiler.Options]);
+    /// <summary>Restores and builds the whole solution, and reports the progress.</summary>
+    public static DotNetRun Solution(CompilerServer compiler, bool analyzers)
+    {
+        using var progress = new BuildProgress(Project.InSolution(File.ReadAllText(Repository.Solution)));
+        return DotNet.Run(
+            Limit, progress.OnLine,
+            ["build", Repository.Solution, .. Options, .. compiler.Options, $"-p:RunAnalyzers={analyzers}"]);
+    }
 
     /// <summary>Restores and builds one project.</summary>
-    public static DotNetRun One(Project project, CompilerServer compiler) =>
-        DotNet.Run(Limit, ["build", project.Path, .. QuietOptions, .. compiler.Options]);
+    public static DotNetRun One(Project project, CompilerServer compiler, bool analyzers) =>
+        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, $"-p:RunAnalyzers={analyzers}"]);
 
     /// <summary>Restores and builds programs in one run of the SDK, and reports the progress.</summary>
     /// <remarks>

@@ -1,26 +1,73 @@
 namespace Dynamo.Build;
 
+/// <summary>The part of the test suite to run.</summary>
+internal enum TestScope
+{
+    /// <summary>Everything but the long tests and those with the trait Speed=Slow.</summary>
+    Quick,
+
+    /// <summary>Everything but the long tests.</summary>
+    Default,
+
+    /// <summary>Exactly the tests that <see cref="Default"/> leaves out.</summary>
+    Long,
+
+    All,
+}
+
 /// <summary>The arguments of <c>build.sh test</c>.</summary>
 /// <param name="Filter">The user's filter expression, or null.</param>
-/// <param name="IsQuick">Whether tests with the trait Speed=Slow are left out.</param>
-internal sealed record TestOptions(string? Filter, bool IsQuick)
+/// <param name="Scope">The tests to which the filter applies.</param>
+internal sealed record TestOptions(string? Filter, TestScope Scope)
 {
-    private const string NotSlow = "Speed!=Slow";
+    private static readonly Dictionary<string, TestScope> Scopes = new()
+    {
+        ["--quick"] = TestScope.Quick,
+        ["--long"] = TestScope.Long,
+        ["--all"] = TestScope.All,
+    };
 
-    /// <summary>The filter expression for <c>dotnet test</c>, or null to run every test.</summary>
-    public string? Expression => !IsQuick ? Filter : Filter is null ? NotSlow : $"({Filter})&{NotSlow}";
+    /// <summary>Whether the build runs the analyzers, which doubles its duration.</summary>
+    public bool RunsAnalyzers => Filter is null && Scope is TestScope.Long or TestScope.All;
 
     /// <summary>Parses the arguments, or returns null if they are invalid.</summary>
     public static TestOptions? Parse(string[] args)
     {
-        var isQuick = args.Contains("--quick");
-        return args.Where(static argument => argument != "--quick").ToArray() switch
+        var scopes = args.Where(Scopes.ContainsKey).Select(static flag => Scopes[flag]).Distinct().ToList();
+        if (scopes.Count > 1) return null;
+        return args.Where(static argument => !Scopes.ContainsKey(argument)).ToArray() switch
         {
-            [] => new TestOptions(null, isQuick),
-            ["--filter", { Length: > 0 } filter] => new TestOptions(filter, isQuick),
-            [var joined] when joined.Split('=', 2) is ["--filter", { Length: > 0 } filter] =>
-                new TestOptions(filter, isQuick),
+            [] => new TestOptions(null, scopes.FirstOrDefault(TestScope.Default)),
+            ["--filter", { Length: > 0 } filter] => Filtered(filter),
+            [var joined] when joined.Split('=', 2) is ["--filter", { Length: > 0 } filter] => Filtered(filter),
             _ => null,
         };
+
+        // A test that is requested by name runs even if it is long.
+        TestOptions Filtered(string filter) => new(filter, scopes.FirstOrDefault(TestScope.All));
+    }
+
+    /// <summary>Returns whether any of a project's tests are in the scope.</summary>
+    public bool Includes(string project, LongTests longTests) => Scope switch
+    {
+        TestScope.All => true,
+        TestScope.Long => longTests.HasAllOf(project) || longTests.NamesIn(project).Any(),
+
+        // Every test of the node program starts processes.
+        TestScope.Quick when project == "Dynamo.Node.Tests" => false,
+        _ => !longTests.HasAllOf(project),
+    };
+
+    /// <summary>Returns a project's filter expression for <c>dotnet test</c>, or null to run all its tests.</summary>
+    public string? ExpressionFor(string project, LongTests longTests)
+    {
+        var names = longTests.NamesIn(project).ToList();
+        List<string> terms = Filter is null ? [] : [$"({Filter})"];
+        if (Scope == TestScope.Quick) terms.Add("Speed!=Slow");
+        if (Scope is TestScope.Quick or TestScope.Default)
+            terms.AddRange(names.Select(static name => $"FullyQualifiedName!~.{name}"));
+        if (Scope == TestScope.Long && !longTests.HasAllOf(project))
+            terms.Add($"({string.Join('|', names.Select(static name => $"FullyQualifiedName~.{name}"))})");
+        return terms.Count == 0 ? null : string.Join('&', terms);
     }
 }

@@ -15,11 +15,13 @@ internal static class TestProject
     // A project that runs at low priority may get almost no CPU time until the others have ended.
     private const int LowPriorityFactor = 3;
 
-    /// <summary>Runs the tests, with an optional filter and priority. An error outside a test is one failure.</summary>
-    public static TestCounts Run(Project project, string? filter, ProcessPriorityClass? priority)
+    /// <summary>Runs the selected tests, at an optional priority. An error outside a test is one failure.</summary>
+    public static TestCounts Run(
+        Project project, TestOptions options, LongTests longTests, ProcessPriorityClass? priority)
     {
+        var filter = options.ExpressionFor(project.Name, longTests);
         var factor = priority is null ? 1 : LowPriorityFactor;
-        var folder = Repository.Artifacts("test");
+        var folder = Repository.Artifacts(options.Scope == TestScope.Long ? "test/long" : "test");
         var file = Path.Combine(folder, project.Name + ".trx");
         // A run that dies early must not be judged by the results of the one before it.
         File.Delete(file);
@@ -35,7 +37,8 @@ internal static class TestProject
         var run = DotNet.Run(Limit * factor, priority, arguments);
         // With a filter that matches nothing in this project no file is written, and nothing is wrong.
         var counts = (File.Exists(file) ? Trx.Read(XDocument.Load(file)) : TestCounts.None) with { Took = clock.Elapsed };
-        return RunError(run, counts, filter is not null, factor) is { } error
+        var isFiltered = options.Filter is not null || options.Scope == TestScope.Quick;
+        return RunError(run, counts, isFiltered, factor) is { } error
             ? counts with { Failures = [.. counts.Failures, new FailedTest(project.Name, error)] }
             : counts;
     }

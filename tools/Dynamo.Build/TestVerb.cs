@@ -14,12 +14,13 @@ internal static class TestVerb
     // Longest first, so that no project runs alone at the end. Unlisted projects follow.
     private static readonly string[] Order =
     [
-        "Dynamo.Node.Tests", "Dynamo.Http.Tests", "Dynamo.Storage.Tests", "Dynamo.Cli.Tests", "Dynamo.Embedded.Tests",
-        "Dynamo.Packages.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
+        "Dynamo.Node.Tests", "Dynamo.Packages.Tests", "Dynamo.Http.Tests", "Dynamo.Storage.Tests", "Dynamo.Cli.Tests",
+        "Dynamo.Embedded.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
     ];
 
-    // Every test in these projects starts processes.
-    private static readonly string[] Slow = ["Dynamo.Node.Tests", "Dynamo.Packages.Tests"];
+    // Most programs here run for seconds, much of it in the JIT compiler; these settings reduce that overhead.
+    private static readonly (string Name, string Value)[] JitSettings =
+        [("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "200")];
 
     // Tests of real nodes time out if more projects than this compete for two cores.
     private const int ParallelProjects = 2;
@@ -30,25 +31,48 @@ internal static class TestVerb
     {
         if (TestOptions.Parse(args) is not { } options)
         {
-            Console.Error.WriteLine("test accepts only --quick and --filter EXPRESSION.");
+            Console.Error.WriteLine("test accepts --filter EXPRESSION and one of --quick, --long and --all.");
             return 2;
         }
 
-        var total = new Tally();
-        var tests = Build(total, includeSpecs: !options.IsQuick);
-        if (options.IsQuick) tests.RemoveAll(static project => Slow.Contains(project.Name));
+        foreach (var (name, value) in JitSettings)
+            Environment.SetEnvironmentVariable(name, Environment.GetEnvironmentVariable(name) ?? value);
+        var (total, longTests, clock) = (new Tally(), LongTests.Load(), Stopwatch.StartNew());
+        var analyzers = options.RunsAnalyzers || Environment.GetEnvironmentVariable("RunAnalyzers") == "true";
+        var tests = Build(total, project => options.Includes(project.Name, longTests), analyzers);
+        var built = clock.Elapsed;
+        RunProjects(tests, options, longTests, total);
+        if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
+        Console.WriteLine(
+            $"The build took {built.TotalSeconds:0} s and the tests {(clock.Elapsed - built).TotalSeconds:0} s."
+            + (options.Scope == TestScope.Default ? " Add --all for the long tests and the analyzers." : ""));
+        total.Print();
+        return total.Failed == 0 ? 0 : 1;
+    }
 
+    private static void RunProjects(List<Project> tests, TestOptions options, LongTests longTests, Tally total)
+    {
+        using var progress = new TestProgress(tests.Count);
         var background = new ConcurrentQueue<Project>(Take(Background, tests));
         var foreground = new ConcurrentQueue<Project>([.. Take(Order, tests), .. tests]);
         Task.WaitAll(
         [
-            StartWorker([background], options, total, ProcessPriorityClass.BelowNormal),
-            .. Enumerable.Range(0, ParallelProjects)
-                .Select(_ => StartWorker([foreground, background], options, total, null)),
+            StartWorker([background], ProcessPriorityClass.BelowNormal),
+            .. Enumerable.Range(0, ParallelProjects).Select(_ => StartWorker([foreground, background], null)),
         ]);
-        if (options.Filter is { } filter && total is { Passed: 0, Failed: 0 }) total.Fail($"No test matches {filter}.");
-        total.Print();
-        return total.Failed == 0 ? 0 : 1;
+
+        Task StartWorker(ConcurrentQueue<Project>[] queues, ProcessPriorityClass? priority) => Task.Factory.StartNew(
+            () => Array.ForEach(queues, queue => Drain(queue, priority)), TaskCreationOptions.LongRunning);
+
+        void Drain(ConcurrentQueue<Project> queue, ProcessPriorityClass? priority)
+        {
+            while (queue.TryDequeue(out var project))
+            {
+                progress.OnStarted(project);
+                total.Add(project, TestProject.Run(project, options, longTests, priority));
+                progress.OnFinished(project);
+            }
+        }
     }
 
     // Removes the named projects from the list and returns them in the order of their names.
@@ -59,35 +83,22 @@ internal static class TestVerb
         return taken;
     }
 
-    private static Task StartWorker(
-        ConcurrentQueue<Project>[] queues, TestOptions options, Tally total, ProcessPriorityClass? priority) =>
-        Task.Factory.StartNew(
-            () =>
-            {
-                foreach (var queue in queues)
-                {
-                    while (queue.TryDequeue(out var project))
-                        total.Add(project, TestProject.Run(project, options.Expression, priority));
-                }
-            },
-            TaskCreationOptions.LongRunning);
-
     // The test projects that were built.
-    private static List<Project> Build(Tally total, bool includeSpecs)
+    private static List<Project> Build(Tally total, Func<Project, bool> isIncluded, bool analyzers)
     {
         Console.WriteLine("Building ...");
         using var compiler = new CompilerServer();
-        var tests = Project.InSolution().Where(static p => p.IsTest).ToList();
-        var build = ProjectBuild.Solution(compiler);
+        var tests = Project.InSolution().Where(static p => p.IsTest).Where(isIncluded).ToList();
+        var build = ProjectBuild.Solution(compiler, analyzers);
         if (!build.Succeeded)
         {
             total.FailBuild(tests, build);
             return [];
         }
 
-        if (!includeSpecs) return tests;
         var specs = Project.Load(Repository.At(Specs));
-        var kit = ProjectBuild.One(specs, compiler);
+        if (!isIncluded(specs)) return tests;
+        var kit = ProjectBuild.One(specs, compiler, analyzers);
         if (kit.Succeeded) tests.Add(specs);
         else if (ProjectBuild.MissingPackages(kit) is { Count: > 0 } missing)
             total.Skip(specs, $"no package feed holds {string.Join(", ", missing)}");

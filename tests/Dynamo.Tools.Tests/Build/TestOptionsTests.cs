@@ -2,18 +2,50 @@ namespace Dynamo.Build.Tests;
 
 public class TestOptionsTests
 {
+    private static readonly string[] Projects = ["Whole", "Some", "None"];
+    private static readonly LongTests Listed = new(["# A comment", "", "Whole", "Some   A", "Some B.c"]);
+
     [Theory]
-    [InlineData(null)]
-    [InlineData("Speed!=Slow", "--quick")]
-    [InlineData("Name=a", "--filter=Name=a")]
-    [InlineData("(a|b)&Speed!=Slow", "--filter", "a|b", "--quick")]
-    public void The_quick_flag_and_the_filter_are_combined(string? expression, params string[] args) =>
-        Assert.Equal(expression, Assert.IsType<TestOptions>(TestOptions.Parse(args)).Expression);
+    [InlineData("None", null)]
+    [InlineData("None", "Speed!=Slow", "--quick")]
+    [InlineData("None", "(a|b)&Speed!=Slow", "--filter", "a|b", "--quick")]
+    [InlineData("Some", "FullyQualifiedName!~.A&FullyQualifiedName!~.B.c")]
+    [InlineData("Some", "(FullyQualifiedName~.A|FullyQualifiedName~.B.c)", "--long")]
+    [InlineData("Some", "(Name=a)", "--filter=Name=a")]
+    [InlineData("Some", null, "--all")]
+    [InlineData("Whole", null, "--long")]
+    public void The_scope_and_the_filter_are_combined(string project, string? expression, params string[] args) =>
+        Assert.Equal(expression, TestOptions.Parse(args)!.ExpressionFor($"Dynamo.{project}.Tests", Listed));
+
+    [Theory]
+    [InlineData("Some None")]
+    [InlineData("Some None", "--quick")]
+    [InlineData("Whole Some", "--long")]
+    [InlineData("Whole Some None", "--all")]
+    [InlineData("Whole Some None", "--filter", "a")]
+    public void Only_projects_with_tests_in_the_scope_run(string expected, params string[] args) => Assert.Equal(
+        expected.Split(' '), Projects.Where(name => TestOptions.Parse(args)!.Includes($"Dynamo.{name}.Tests", Listed)));
 
     [Theory]
     [InlineData("--filter")]
     [InlineData("--filter=")]
     [InlineData("--fast")]
     [InlineData("--filter", "--quick")]
+    [InlineData("--all", "--quick")]
     public void Invalid_arguments_are_rejected(params string[] args) => Assert.Null(TestOptions.Parse(args));
+
+    [Fact]
+    public void Every_entry_in_the_list_of_long_tests_exists()
+    {
+        var entries = LongTests.Load().Entries;
+        Assert.NotEmpty(entries);
+        Assert.All(entries, static entry =>
+        {
+            var directory = Repository.At($"tests/{entry.Project}");
+            var files = Directory.GetFiles(directory, "*.cs", SearchOption.AllDirectories);
+            var parts = entry.Name?.Split('.') ?? [];
+            var exists = files.Select(File.ReadAllText).Any(source => parts.All(source.Contains));
+            Assert.True(exists, $"{entry.Project} has no test {entry.Name}. Update tests/long-tests.txt.");
+        });
+    }
 }

@@ -1,0 +1,28 @@
+name: Explore
+
+# Random seeds can find a bug that is older than the latest change, so they are kept out of the CI workflow.
+on:
+  schedule:
+    - cron: '23 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  simulate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 80
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      # Naming the shell turns on pipefail.
+      - shell: bash
+        run: ./build.sh explore --minutes 60 | tee explore.log
+      - if: ${{ !cancelled() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: explore-log
+          path: explore.log
