@@ -203,9 +203,12 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     // A session's record is replaced by its next commit, or finished by recovery once it is idle.
     private void Release(TransactionRecord record)
     {
-        if (_token.Sequence == 0) CallToCleanUp(_recordKey, record.Finish(), static _ => { });
+        // Recovery would read every row again, which costs a large transaction more than this round does.
+        if (_token.Sequence == 0 || Weight > 0) CallToCleanUp(_recordKey, record.Finish(), static _ => { });
         else Node.Transactions.Remember(_recordKey, record, Now);
-        if (request.Token is null) Node.Transactions.Return(Type, _token);
+
+        // The session's next commit would compete with that round.
+        if (request.Token is null && Weight == 0) Node.Transactions.Return(Type, _token);
     }
 
     // Waiting for the intents to go keeps a client from meeting its own, and lets listings show its writes.

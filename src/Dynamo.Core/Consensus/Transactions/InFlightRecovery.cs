@@ -8,6 +8,8 @@ namespace Dynamo.Core;
 internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin origin, RecoverRow row)
     : InFlightCalls(node, origin, "recovery", timeout: null)
 {
+    private const int MaxParallelRows = 4;
+
     public override bool IsReadOnly => false;
 
     /// <summary>The key of the row.</summary>
@@ -42,9 +44,31 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     private void FinishIfIdle(CallResult read)
     {
         if (TransactionRecord.Of(read.Record) is not { } record || record.Version != row.Version) return;
-        this.ApplyAll(record, outlivesDeadline: true, failure =>
+        ApplyAndFinish(record, start: 0);
+    }
+
+    // All at once, large rows would time out together.
+    private void ApplyAndFinish(TransactionRecord record, int start)
+    {
+        var count = Math.Min(MaxParallelRows, record.Unresolved.Length - start);
+        ParallelSteps.Run(count, (i, done) => ApplyIfLocked(record, start + i, done), failure =>
         {
-            if (failure is null) CallToCleanUp(row.Key, record.Finish(), static _ => { });
+            if (failure is not null) return;
+            if (start + count < record.Unresolved.Length) ApplyAndFinish(record, start + count);
+            else CallToCleanUp(row.Key, record.Finish(), static _ => { });
+        });
+    }
+
+    // A round stores the row again even if its intent is gone, and a read does not. A listed intent was chosen before
+    // the commit, so a linearizable read that lacks it shows that it has been applied.
+    private void ApplyIfLocked(TransactionRecord record, int index, Action<Outcome?> done)
+    {
+        var (key, id) = (record.Unresolved[index], record.IntentIds[index]);
+        var apply = ConsistentOperation.Resolve(new Intent(id, record.Attempt), isCommitted: true);
+        CallToCleanUp(key, ConsistentOperation.Read, read =>
+        {
+            if (read.Failure is not null || read.Record.Intent?.Id != id) done(read.Failure);
+            else CallToCleanUp(key, apply, result => done(result.Failure));
         });
     }
 }

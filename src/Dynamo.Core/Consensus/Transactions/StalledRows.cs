@@ -7,10 +7,20 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
 {
-    private const int MaxRecoveriesPerTick = 256;
+    /// <summary>The size from which a locked row counts towards <see cref="BusyUntil"/>.</summary>
+    public const int LargeRowBytes = 8 << 10;
+
+    private const int MaxRecoveriesPerTick = 256, MaxRecoveredBytesPerTick = 128 << 10;
 
     private readonly Dictionary<Key, Entry> _rows = [];
     private (int LockedKeys, int Stalled)? _reported;
+
+    /// <summary>The time until which the large rows of transactions may be waiting for one another.</summary>
+    /// <remarks>
+    /// A timeout allows only for the size of one row. Repeating a round stores the row twice more, so a retry or a
+    /// recovery before this time would lengthen the queue that has caused it.
+    /// </remarks>
+    public Instant BusyUntil { get; private set; }
 
     /// <summary>Returns the time after which the first voter recovers a row. The others follow one by one.</summary>
     public static TimeSpan TimeoutOf(NodeSettings settings) => settings.ReplicaTimeout * 6;
@@ -34,8 +44,10 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
         // A round that leaves the row as it is must not postpone its recovery.
         var id = intent?.Id ?? ConsistentRow.VersionOf(record);
         if (_rows.TryGetValue(key, out var known) && known.Id == id) return;
+        var largeBytes = intent is not null && record.EstimatedSize >= LargeRowBytes ? record.EstimatedSize : 0;
+        if (largeBytes > 0) AllowFor(largeBytes);
         var delay = TimeoutOf(Node.Settings) + (Node.Settings.ReplicaTimeout * Math.Max(0, group.VoterIndex));
-        _rows[key] = new Entry(group, id, intent?.Header(), Node.Now + delay, Recoveries: 0);
+        _rows[key] = new Entry(group, id, intent?.Header(), Node.Now + delay, Recoveries: 0, largeBytes);
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }
 
@@ -48,11 +60,25 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
 
     public override void OnTimer()
     {
-        var due = _rows.Where(row => row.Value.DueAt <= Node.Now).OrderBy(static row => row.Value.DueAt.Microseconds);
-        foreach (var (key, entry) in due.Take(MaxRecoveriesPerTick).ToList()) Recover(key, entry);
+        // The delay is bounded, because large transactions may keep arriving.
+        var dueBy = Node.Now < BusyUntil ? Node.Now + (TimeoutOf(Node.Settings) * -2) : Node.Now;
+        var due = _rows.Where(row => row.Value.DueAt <= dueBy).OrderBy(static row => row.Value.DueAt.Microseconds);
+        var bytes = 0L;
+        foreach (var (key, entry) in due.Take(MaxRecoveriesPerTick).ToList())
+        {
+            if (entry.LargeBytes > 0 && bytes >= MaxRecoveredBytesPerTick) continue;
+            bytes += entry.LargeBytes;
+            Recover(key, entry);
+        }
+
         Report();
         if (_rows.Count > 0) WakeAfter(Node.Settings.ReplicaTimeout);
     }
+
+    // The row is stored for the lock and again for the commit, at the megabyte per second that all timeouts assume.
+    private void AllowFor(long bytes) => BusyUntil = Instant.Min(
+        (BusyUntil > Node.Now ? BusyUntil : Node.Now) + TimeSpan.FromMicroseconds(2 * bytes),
+        Node.Now + Node.Settings.RequestTimeout);
 
     private void Recover(Key key, Entry entry)
     {
@@ -77,5 +103,6 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
         Node.Effects.Observe(new Observation.LocksHeld(intents.Count, stalled));
     }
 
-    private readonly record struct Entry(ConsensusGroup Group, long Id, Intent? Intent, Instant DueAt, int Recoveries);
+    private readonly record struct Entry(
+        ConsensusGroup Group, long Id, Intent? Intent, Instant DueAt, int Recoveries, long LargeBytes);
 }
