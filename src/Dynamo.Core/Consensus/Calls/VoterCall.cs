@@ -57,6 +57,9 @@ internal sealed class VoterCall(
 
     private TimeSpan HedgeDelay => Node.View!.HedgeDelayTo(_voter, Node.Settings);
 
+    // A large transaction makes its own voters suspect, and each change of proposer stores a row once more.
+    private bool IsPartOfLargeRequest => !operation.IsWrite && request.Bytes >= 1 << 20;
+
     private int Majority => (_owners / 2) + 1;
 
     private QuorumKind Quorum => request.IsReadOnly ? QuorumKind.PR : QuorumKind.PW;
@@ -176,6 +179,9 @@ internal sealed class VoterCall(
         var now = request.Now;
         Node.Voters.Probe(_voter, now, request.Effects);
         _probeAt = now + TimeSpan.FromTicks(Math.Max(HedgeDelay.Ticks, (now - _sentAt).Ticks / 2));
+
+        // The values of a large transaction delay the probe too.
+        if (now < _sentAt + TimeSpan.FromMicroseconds(request.Bytes)) return;
         if (!IsWriting && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
     }
 
@@ -197,7 +203,7 @@ internal sealed class VoterCall(
         while (_candidates.Count > 0)
         {
             // Only a probe ends a suspicion.
-            var index = Math.Max(0, FirstResponsive());
+            var index = IsPartOfLargeRequest ? 0 : Math.Max(0, FirstResponsive());
             for (var i = 0; i < index; i++) Node.Voters.Probe(_candidates[i].Voter, request.Now, request.Effects);
             var next = _candidates[index];
             _candidates.RemoveAt(index);

@@ -26,6 +26,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private (Ballot Accepted, Record Record) _latest;
     private int _failures;
     private int _timeouts;
+    private bool _isLarge, _wasRejected;
 
     private enum Phase
     {
@@ -65,6 +66,13 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         if (_phase is Phase.Preparing or Phase.Accepting)
         {
+            var busyUntil = Instant.Min(Node.Stalled.BusyUntil, _sentAt + (Node.Settings.RequestTimeout / 2));
+            if (_isLarge && !_wasRejected && _queue.Count > 0 && now < busyUntil)
+            {
+                Enter(_phase, busyUntil - now);
+                return;
+            }
+
             _timeouts++;
             _failures++;
             group.Proposer.OnPhaseTimedOut(now - _sentAt);
@@ -98,6 +106,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void OnRejected(Vote vote)
     {
+        _wasRejected = true;
         if (vote == Vote.Preempted) Yield();
         if (_queue.Count == 0 || !_votes.MayReachMajority)
         {
@@ -108,7 +117,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         // The voters that have yet to respond may be down, so do not wait for them long. A voter can abstain for good,
         // though, and the others may then need more time.
         var delay = Node.HedgeDelay(group.Configuration);
-        Enter(_phase, vote == Vote.Preempted ? delay : Extended(delay));
+        Enter(_phase, vote == Vote.Preempted && !_isLarge ? delay : Extended(delay));
     }
 
     // A write that has been sent in an accept must stay: the next proposer could adopt it, and then apply it again.
@@ -215,6 +224,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         // Each phase has its own request id, so a late response to an earlier one is never counted.
         _votes = Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
+        _wasRejected = false;
+        _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
         Enter(phase, Extended(Node.TimeoutFor(group.Configuration, record.EstimatedSize)));
     }
 
@@ -241,8 +252,11 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private void BackOff()
     {
         ForgetRequest();
+
+        // Every prepare stores a large row again, so the other proposer gets the time for a whole round.
+        var round = _isLarge ? group.Proposer.MinPhaseTimeout : TimeSpan.Zero;
         if (_queue.Count == 0) Finish();
-        else Enter(Phase.Waiting, Node.Backoff(_failures++, FirstBackoff, MaxBackoff));
+        else Enter(Phase.Waiting, round + Node.Backoff(_failures++, FirstBackoff, MaxBackoff));
     }
 
     private void Enter(Phase phase, TimeSpan timeout)
