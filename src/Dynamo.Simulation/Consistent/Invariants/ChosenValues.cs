@@ -8,6 +8,7 @@ internal sealed class ChosenValues
     private readonly Dictionary<(Key Key, Ballot Ballot), HashSet<NodeId>> _acceptors = [];
     private readonly Dictionary<Key, Ballot> _chosen = [], _reaped = [];
     private readonly Dictionary<PartitionId, int> _forcedEpochs = [];
+    private readonly Dictionary<(Key Key, string Value), Ballot> _puts = [];
 
     /// <summary>Notes a configuration that may have lost the values of earlier epochs.</summary>
     public void OnForced(PartitionId partition, int epoch) =>
@@ -19,6 +20,13 @@ internal sealed class ChosenValues
         _chosen.Remove(key);
         _reaped[key] = Ballot.Max(tombstone, _reaped.GetValueOrDefault(key));
     }
+
+    /// <summary>Returns whether a row's put is chosen, and was chosen as another version too. Puts are unique.</summary>
+    public bool IsAppliedTwice(GroupConfiguration configuration, Key key, ConsistentRow row) =>
+        row.Record.Siblings is [{ Value: { } value }] && _chosen.GetValueOrDefault(key) == row.Accepted
+        && configuration.Voters.Any(voter => ConsistentRow.LastWriteOf(row.Record, voter) == row.Accepted.Value)
+        && (key, Convert.ToBase64String(value.Body.Span)) is var put
+        && !_puts.TryAdd(put, row.Accepted) && _puts[put] != row.Accepted;
 
     /// <summary>Notes a voter's durable row. Returns the chosen ballot that it wrongly lacks, or null.</summary>
     public Ballot? OnVote(NodeId voter, PartitionId partition, GroupConfiguration configuration, Key key, ConsistentRow row)

@@ -92,6 +92,8 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
         {
             if (_chosen.OnVote(node.Name, partition, state.Report.Configuration, key, row) is { } missing)
                 violate(node, $"promised {row.Promised} for {key} without the value that was chosen at {missing}");
+            if (_chosen.IsAppliedTwice(state.Report.Configuration, key, row))
+                violate(node, $"helped to choose a put of {key} a second time, at {row.Accepted}");
             if (row.Accepted < old.Accepted)
                 violate(node, $"replaced the accepted ballot {old.Accepted} of {key} with {row.Accepted}");
 
