@@ -45,6 +45,15 @@ internal struct VoteCount(GroupConfiguration configuration)
         return null;
     }
 
+    /// <summary>Returns whether a majority is out of reach without the response of a suspect voter.</summary>
+    public readonly bool NeedsSuspect(ConsensusNode node)
+    {
+        var likely = _granted;
+        for (var i = 0; i < configuration.Voters.Length; i++)
+            if (!node.IsSuspect(configuration.Voters[i].Node)) likely |= _awaited & (1u << i);
+        return BitOperations.PopCount(likely) < configuration.Majority;
+    }
+
     /// <summary>Counts a response. Returns false if none was awaited from the node.</summary>
     public bool Add(NodeId from, bool isGranted)
     {

@@ -234,6 +234,8 @@ public sealed class PlantedBug
         new("range-from-new-owner", FaultProfile.Transactions,
             "an owner that is not yet an active voter serves a range read without rows",
             static _ => new RangeFromNewOwner()),
+        new("range-skips-unsynced-rows", FaultProfile.Transactions, "a syncing voter leaves out the rows of old epochs",
+            static _ => new RangeSkipsUnsyncedRows()),
         new("range-past-intent", FaultProfile.Transactions, "a range read returns the old values of locked items",
             static _ => new RangePastIntent()),
         new("end-at-empty-page", FaultProfile.Transactions, "a range read ends at a page that has only tombstones",

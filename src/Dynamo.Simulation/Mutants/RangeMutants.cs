@@ -25,6 +25,14 @@ internal sealed class RangeFromNewOwner : TransactionMutant
             : reply;
 }
 
+internal sealed class RangeSkipsUnsyncedRows : TransactionMutant
+{
+    protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>
+        reply.Rows is { } page && ReportOf(coordinator, call.Key) is { Role: GroupRole.Syncing }
+            ? reply with { Rows = page with { Rows = page.Rows.RemoveAll(static row => row.Record.IsEmpty) } }
+            : reply;
+}
+
 internal sealed class RangePastIntent : TransactionMutant
 {
     protected override ConsistentReply OnResponse(NodeId coordinator, ConsistentCall call, ConsistentReply reply) =>

@@ -143,6 +143,29 @@ public class RangeReadTests
             is Unavailable or TimedOut);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_range_is_complete_and_current_while_every_voter_is_syncing(int reader)
+    {
+        var c = new ConsistentCluster();
+        var (stale, current, wiped) = (c.Node(0), c.Node(1), c.Node(2));
+        var partition = c.Cluster.Ring.PartitionOf(Partition);
+        foreach (var name in "abc") c.Put(current, "old", Item($"{name}"));
+        c.Cluster.Wire = (_, to, message) =>
+            !LargeGroup.IsPageRequest(message) && (to != stale || message is not (PaxosAccept or PaxosPrepare));
+        c.Put(current, "new", Item("b"));
+        c.Put(current, null, Item("c"));
+        c.Put(current, "new", Item("d"));
+
+        c.Cluster.Wire = static (_, _, message) => !LargeGroup.IsPageRequest(message);
+        c.Restart(wiped, wipe: true);
+        c.RunUntil(() => c.Cluster.Nodes.All(node => c.ReportAt(node, partition)?.Role == GroupRole.Syncing));
+
+        Assert.Equal(["a=old", "b=new", "d=new"], ReadAll(c, c.Node(reader), SortRange.All, 10).Select(Show));
+    }
+
     [Fact]
     public void A_sorted_bucket_has_its_own_properties_listings_indexes_and_watches()
     {

@@ -108,7 +108,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         _wasRejected = true;
         if (vote == Vote.Preempted) Yield();
-        if (_queue.Count == 0 || !_votes.MayReachMajority)
+        if (_queue.Count == 0 || !_votes.MayReachMajority || (vote == Vote.Preempted && _votes.NeedsSuspect(Node)))
         {
             BackOff();
             return;

@@ -70,6 +70,8 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
             FallBack();
             return;
         }
+
+        if (!agrees && _votes.IsExhausted && _votes.NeedsSuspect(Node)) FallBack();
     }
 
     // A round needs only a majority, so it is the alternative to waiting for a slow voter.

@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 
 /// <summary>A voter's read of a range, which extends <see cref="QuorumRead"/> to a page of rows.</summary>
 /// <remarks>
-/// A key with a chosen value has a row on at least one active voter of any majority, so the union of a majority's keys
+/// A key with a chosen value has a row on at least one voter of any majority that takes part, so the union of their keys
 /// misses none. A row is returned if <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
 /// </remarks>
 internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key scope, PendingOperation pending)
@@ -25,10 +25,9 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private bool _wantsEveryVoter, _wasQueued;
 
     /// <summary>Responds to another voter's check.</summary>
-    /// <remarks>A syncing voter abstains, because it may lack keys.</remarks>
     public static void OnCheck(ConsensusNode node, ConsensusGroup? group, NodeId from, RangeCheck check)
     {
-        var page = group?.Serves(check.Epoch) != true ? null
+        var page = group?.VotesIn(check.Epoch) != true || !group.ReadsRanges() ? null
             : group.ScanRange(check.Partition, check.Range, check.Count + MaxExtraRows, withValues: false);
         var reply = page is null || HasQuarantinedKey(node, page)
             ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
@@ -45,7 +44,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     public void Start()
     {
         var (range, limit) = (pending.Operation.Range!, Math.Clamp(pending.Operation.Limit, 1, MaxRows));
-        if (!group.IsServing || group.ScanRange(scope, range, limit, withValues: true) is not { } page
+        if (!group.ReadsRanges() || group.ScanRange(scope, range, limit, withValues: true) is not { } page
             || HasQuarantinedKey(Node, page))
         {
             pending.Respond(Node, CallStatus.NotVoter);
@@ -155,7 +154,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             foreach (var list in lists)
                 if (list.GetValueOrDefault(key) != row.Accepted) agreeing--;
             var needed = NeedsEveryVoter(row) ? _configuration.Voters.Length : _configuration.Majority;
-            if (agreeing < needed || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
+            var isChosen = agreeing >= needed && row.Accepted != RangeScan.Unsynced;
+            if (!isChosen || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
             else if (row.HasContent) rows.Add(new RangeRow(key, row.Record));
         }
 

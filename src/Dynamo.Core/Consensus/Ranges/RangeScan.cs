@@ -3,6 +3,18 @@ namespace Dynamo.Core;
 /// <summary>Reads a range from a voter's store, at a cost that depends only on the page.</summary>
 internal static class RangeScan
 {
+    /// <summary>The accepted ballot that a page shows for a row that is not synced. No key has one in epoch 0.</summary>
+    public static readonly Ballot Unsynced = Ballot.Of(epoch: 0, round: 0, voter: 1);
+
+    /// <summary>Returns whether a voter takes part in range reads.</summary>
+    /// <remarks>
+    /// A majority of such voters has a row for every key with a chosen value, because it either includes an active
+    /// voter or consists of enough sources.
+    /// </remarks>
+    public static bool ReadsRanges(this ConsensusGroup group) => group.IsServing
+        || (group is { IsVoting: true, IsOwnSource: true, Configuration: var configuration }
+            && configuration.Majority >= configuration.SourcesNeeded);
+
     /// <summary>Returns the first rows of a range in its direction, or null if the store fails or is damaged.</summary>
     /// <param name="group">The group, whose role changes if damage is found.</param>
     /// <param name="scope">A key with the partition key, or the result of <see cref="Key.ScopeOf"/>.</param>
@@ -28,11 +40,11 @@ internal static class RangeScan
 
             // Only a corrupt row can be out of bounds, and its true key may be within them.
             if (stored is null && !bounds.Contains(key)) return null;
-            rows.Add((key, row));
+            rows.Add((key, group.HasSynced(row) ? row : row with { Accepted = Unsynced }));
             bytes += key.Name.Length + (withValues ? row.Record.EstimatedSize : 0);
         }
 
-        return group.IsServing ? new RowPage(rows, IsLast: rows.Count == scanned.Count) : null;
+        return group.ReadsRanges() ? new RowPage(rows, IsLast: rows.Count == scanned.Count) : null;
     }
 
     // A descending scan may skip corrupt rows, which a voter must notice. It therefore only finds the page's lowest key.
