@@ -31,9 +31,10 @@ internal sealed class ClusterGrowth
     public long DiskLifetime() => _random.Jitter(4 * Second);
 
     /// <summary>Joins and replaces the nodes. Returns the liveness violation, or null.</summary>
-    public string? Run(Simulator simulator)
+    public string? Run(Simulator simulator) => IsDue ? simulator.Network.WithoutFaults(() => Grow(simulator)) : null;
+
+    private string? Grow(Simulator simulator)
     {
-        if (!IsDue) return null;
         var first = simulator.Nodes[0];
         foreach (var node in simulator.Nodes.Skip(InitialMembers))
             if (!Commit(origin => new MembershipChange.Join(new RingMember(node.Name), origin))) return Stuck();

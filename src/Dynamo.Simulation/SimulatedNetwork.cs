@@ -34,6 +34,16 @@ internal sealed class SimulatedNetwork
     /// <summary>Returns the factor by which a node's latencies are multiplied.</summary>
     public int Slowness(int node) => _isSlow[node] && !_healed ? _environment.Slowness : 1;
 
+    /// <summary>Runs a phase in which no message is lost and no node is slow, so that it has to make progress.</summary>
+    internal T WithoutFaults<T>(Func<T> phase)
+    {
+        var wasHealed = _healed;
+        _healed = true;
+        var result = phase();
+        _healed = wasHealed;
+        return result;
+    }
+
     /// <summary>Cuts a connection in one direction until <see cref="Reconnect"/> is called.</summary>
     public void Cut(int from, int to) => _cuts[(from * _maxNodes) + to]++;
 
