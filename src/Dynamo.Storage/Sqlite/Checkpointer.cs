@@ -48,7 +48,7 @@ internal sealed class Checkpointer : IDisposable
     public void Wrote(int pages)
     {
         _pages += pages;
-        if (_running || _pages < PagesPerCheckpoint) return;
+        if (_running || _closing || _pages < PagesPerCheckpoint) return;
         // Large values can fill the log during a pause, so a full log ends the pause.
         if (_pages < _options.CheckpointPages && Stopwatch.GetTimestamp() < _pausedUntil) return;
         _pages = 0;
@@ -64,11 +64,18 @@ internal sealed class Checkpointer : IDisposable
         connection.TryCheckpoint();
     }
 
-    public void Dispose()
+    /// <summary>Ends the thread. It may be called repeatedly.</summary>
+    public void Stop()
     {
+        if (_closing) return;
         _closing = true;
         _wake.Set();
         _thread.Join();
+    }
+
+    public void Dispose()
+    {
+        Stop();
         _wake.Dispose();
     }
 

@@ -9,8 +9,8 @@ internal sealed class TransactionRunner : IDisposable
     // Partition sizes are estimates, and saving them in every commit would cost an extra page.
     private const int CommitsPerSave = 1024;
 
-    // No commit waits for a flush at shutdown, so its steps can be larger.
-    private const int RowsPerFinalStep = 4096;
+    // Other processes on the disk wait for each sync, so a complete flush takes moderate steps and checkpoints each.
+    private const int RowsPerFinalStep = 512;
 
     // Every row can add several pages to the write-ahead log.
     private const int RowsPerStepOnTightDisk = 128;
@@ -138,9 +138,10 @@ internal sealed class TransactionRunner : IDisposable
         isEmpty = _log.IsEmpty;
         if (isEmpty) return null;
         if (_log.Flushing is null) _log.Seal();
-        var isTight = _reserve.Measure([], Now) >= DiskRoom.Tight;
+        var began = Now;
+        var isTight = _reserve.Measure([], began) >= DiskRoom.Tight;
         _flushError = Attempt(isTight ? FlushInLittleSpace : Flush, _options.BeforeFlush);
-        _schedule.OnStep(Now, succeeded: _flushError is null);
+        _schedule.OnStep(began, Now, succeeded: _flushError is null);
         isEmpty = _log.IsEmpty;
         return _flushError;
 
@@ -158,6 +159,8 @@ internal sealed class TransactionRunner : IDisposable
     /// <summary>Flushes the redo log and saves the partition sizes. After a failure, the next start does so.</summary>
     public void Finish()
     {
+        // The checkpoint thread would fall behind, and then sync hundreds of megabytes at once.
+        _checkpointer.Stop();
         if (!TryFlushAll() || _connection is null || _error is not null) return;
         Attempt(
             connection =>
@@ -184,7 +187,11 @@ internal sealed class TransactionRunner : IDisposable
     private bool TryFlushAll()
     {
         for (var isEmpty = false; !isEmpty;)
+        {
             if (FlushStep(RowsPerFinalStep, out isEmpty) is not null) return false;
+            if (!isEmpty) _connection?.TryCheckpoint();
+        }
+
         return true;
     }
 

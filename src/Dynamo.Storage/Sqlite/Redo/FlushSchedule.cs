@@ -10,6 +10,9 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
 {
     private const int MinRowsPerStep = 128, IdleRowsPerStep = 2048, RowsPerWrite = 4, PauseMilliseconds = 10;
 
+    // In a large store each row can cost several disk reads and writes, so a light load gets short, rare steps.
+    private const int LightRowsPerStep = 32, PauseFactor = 9, MaxPauseMilliseconds = 500;
+
     private RedoSegment? _segment;
     private int _initialRows;
     private long _lastWrite, _pausedUntil, _retryAt;
@@ -17,14 +20,16 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
     private long IdleAt => _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
 
     /// <summary>Returns the rows for a step: enough to keep ahead of the batches, or more in an idle store.</summary>
-    public int RowsPerStep(int batchSize, long now) =>
-        batchSize == 0 && now >= IdleAt ? IdleRowsPerStep : Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
+    public int RowsPerStep(int batchSize, long now) => batchSize == 0 && now >= IdleAt ? IdleRowsPerStep
+        : batchSize * RowsPerWrite < LightRowsPerStep ? LightRowsPerStep
+        : Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
 
     public void OnWrite(long now) => _lastWrite = now;
 
-    public void OnStep(long now, bool succeeded)
+    public void OnStep(long began, long now, bool succeeded)
     {
-        _pausedUntil = now + PauseMilliseconds;
+        var pause = now >= IdleAt ? 0 : (now - began) * PauseFactor;
+        _pausedUntil = now + Math.Clamp(pause, PauseMilliseconds, MaxPauseMilliseconds);
         _retryAt = succeeded ? 0 : now + (long)options.RetryInterval.TotalMilliseconds;
     }
 
