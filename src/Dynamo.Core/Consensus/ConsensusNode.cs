@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
 internal sealed class ConsensusNode
 {
-    private const int MaxReconfigurations = 32, MaxMoves = 2, MaxBackgroundRounds = 256;
+    private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256;
 
     private readonly Dictionary<WriteId, (Action? OnDurable, StepScope Scope)> _pendingWrites = [];
 

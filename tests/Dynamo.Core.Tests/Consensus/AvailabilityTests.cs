@@ -127,8 +127,22 @@ public sealed class AvailabilityTests
 
         Assert.Empty(MissesUnderLoad(c, founders, requests: 5000));
 
-        Assert.InRange(mostCopying, 1, 6);
+        Assert.InRange(mostCopying, 1, 3);
         c.Settle();
+    }
+
+    [Fact]
+    public void Slow_copies_start_no_further_moves_under_load()
+    {
+        var c = new ConsistentCluster(partitions: 64);
+        var founders = c.Cluster.Nodes;
+        var added = LargeGroup.Join(c, 1)[0];
+        c.Cluster.Wire = static (_, _, message) => !LargeGroup.IsPageRequest(message);
+
+        Assert.Empty(MissesUnderLoad(c, founders, requests: 8000));
+
+        var roles = Enumerable.Range(0, 64).Select(p => c.ReportAt(added, new PartitionId(p))?.Role);
+        Assert.InRange(roles.Count(static role => role is GroupRole.Clearing or GroupRole.Syncing), 1, 3);
     }
 
     [Fact]

@@ -9,18 +9,27 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class BackgroundBudget : ConsensusTask
 {
+    // A compared page is read by the other voters too.
+    private const int ComparisonWeight = 3, ReplicaTimeoutsAfterCopy = 20;
+
     private static readonly TimeSpan MinCost = TimeSpan.FromMicroseconds(250);
 
     private readonly List<ConsensusTask> _waiting = [], _waitingComparisons = [];
     private readonly BackgroundPace _pace;
     private ConsensusTask? _running;
-    private Instant _pausedUntil;
+    private Instant _pausedUntil, _comparisonsPausedUntil;
     private double _reportedShare;
 
     public BackgroundBudget(ConsensusNode node)
         : base(node) => _pace = new BackgroundPace(node.Settings);
 
-    private bool HasWork => _waiting.Count + _waitingComparisons.Count > 0;
+    private Instant NextTurn => _waiting.Count > 0 ? _pausedUntil
+        : _waitingComparisons.Count > 0 ? Later(_pausedUntil, _comparisonsPausedUntil)
+        : Instant.Never;
+
+    /// <summary>Postpones comparisons, which would otherwise fill every gap between the pages of a copy.</summary>
+    public void OnPageCopied() =>
+        _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
 
     /// <summary>Records the time that a vote took, for this node's clients or for those of its peers.</summary>
     public void OnVote(TimeSpan delay)
@@ -57,8 +66,10 @@ internal sealed class BackgroundBudget : ConsensusTask
         if (share >= 1) return;
 
         // The limit keeps a process pause or a slow disk from stopping the work for long.
-        var from = _pausedUntil > Node.Now ? _pausedUntil : Node.Now;
-        _pausedUntil = Instant.Min(from + (cost / share), Node.Now + (Node.Settings.ReplicaTimeout / 2));
+        var (now, pause, timeout) = (Node.Now, cost / share, Node.Settings.ReplicaTimeout);
+        _pausedUntil = Instant.Min(Later(_pausedUntil, now) + pause, now + (timeout / 5));
+        if (_running is VoterComparison)
+            _comparisonsPausedUntil = Instant.Min(now + (pause * ComparisonWeight), now + timeout);
     }
 
     /// <summary>Writes a page, and charges the time until it is durable.</summary>
@@ -76,8 +87,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     public void Review()
     {
         if (_pace.Share != _reportedShare) Node.Send(Node.Self, new VoterLoad(_reportedShare = _pace.Share));
-        var nextTurn = _pausedUntil > Node.Now ? _pausedUntil : Node.Now;
-        WakeAt(Instant.Min(_pace.Deadline, HasWork ? nextTurn : Instant.Never));
+        WakeAt(Instant.Min(_pace.Deadline, Later(NextTurn, Node.Now)));
     }
 
     public override void OnTimer()
@@ -85,7 +95,7 @@ internal sealed class BackgroundBudget : ConsensusTask
         _pace.OnTime(Node.Now);
         try
         {
-            if (HasWork && Node.Now >= _pausedUntil) Run((_waiting.Count > 0 ? _waiting : _waitingComparisons)[0]);
+            if (Node.Now >= NextTurn) Run((_waiting.Count > 0 ? _waiting : _waitingComparisons)[0]);
         }
         finally
         {
@@ -93,6 +103,8 @@ internal sealed class BackgroundBudget : ConsensusTask
             Review();
         }
     }
+
+    private static Instant Later(Instant a, Instant b) => a > b ? a : b;
 
     private void Run(ConsensusTask task)
     {

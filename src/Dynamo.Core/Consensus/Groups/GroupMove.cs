@@ -1,17 +1,17 @@
 namespace Dynamo.Core;
 
-/// <summary>A group's place among the few that a node moves to new owners at a time.</summary>
+/// <summary>A group's turn to be moved to new owners, which a node gives to one group at a time.</summary>
 /// <remarks>
 /// While a voter copies, reads of the group need rounds and rounds need fetches, so moving all groups at once would
-/// multiply the cost of every request. The place is held from the proposal until no reachable voter is copying. A
+/// multiply the cost of every request. The turn is held from the proposal until no reachable voter is copying. A
 /// stalled copy loses it after a time that grows with the size of the group.
 /// </remarks>
 internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
-    private const int ReplicaTimeoutsToHold = 10, ReplicaTimeoutsPerPage = 4;
+    private const int ReplicaTimeoutsToHold = 10, ReplicaTimeoutsPerPage = 4, MaxExtensions = 120;
 
     private Phase _phase;
-    private int _fromEpoch;
+    private int _fromEpoch, _extensions;
 
     private enum Phase
     {
@@ -29,6 +29,7 @@ internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : Cons
     {
         if (_phase != Phase.Idle) return IsMoving;
         _fromEpoch = group.Configuration.Epoch;
+        _extensions = 0;
         _phase = Phase.Queued;
         if (Node.Moves.TryEnter(this)) Hold();
         return IsMoving;
@@ -48,7 +49,8 @@ internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : Cons
 
     public override void OnTimer()
     {
-        if (IsQueued) Hold();
+        // Under load a copy is more likely slow than stalled, and each further move would slow down all of them.
+        if (IsQueued || (Node.BackgroundShare() < 1 && _extensions++ < MaxExtensions)) Hold();
         else Stop();
         group.Review();
     }

@@ -25,6 +25,8 @@ internal sealed class GroupPeers(ConsensusNode node, ConsensusGroup group) : Con
 
     public bool HasResigned(NodeId voter) => _roles.GetValueOrDefault(voter) == GroupRole.Resigned;
 
+    public bool IsActive(NodeId voter) => _roles.GetValueOrDefault(voter) == GroupRole.Active;
+
     public bool IsCopying(NodeId voter) => _roles.GetValueOrDefault(voter) is GroupRole.Clearing or GroupRole.Syncing;
 
     /// <summary>Returns whether a reachable voter is copying, or has yet to report its role.</summary>

@@ -12,14 +12,26 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 {
     private readonly List<SourceReader> _readers = [];
     private readonly Queue<SourceReader> _spare = new();
+    private readonly Instant _startBy = node.Now + (node.Settings.ReplicaTimeout * 20);
     private int _sourcesRead;
+
+    // Sources that stay voters are soon active, and reading one of them then saves a pass over a second source.
+    private bool WaitsForActiveVoter => Node.BackgroundShare() < 1 && Node.Now < _startBy && group.IsVoting
+        && !group.IsOwnSource && !group.Configuration.Nodes.Any(group.Peers.IsActive)
+        && group.Configuration.Sources.Intersect(group.Configuration.Nodes).Count() >= group.Configuration.Majority;
 
     public override void OnTimer()
     {
+        if (WaitsForActiveVoter)
+        {
+            WakeAfter(Node.HedgeDelay(group.Configuration));
+            return;
+        }
+
         // A source that stays a voter comes first: it will be active soonest, and is then sufficient.
         var configuration = group.Configuration;
         foreach (var source in configuration.Sources.Intersect(configuration.Nodes)
-            .Union(configuration.Sources).Union(configuration.Nodes))
+            .Union(configuration.Sources).Union(configuration.Nodes).OrderByDescending(group.Peers.IsActive))
         {
             if (source == Node.Self) continue;
             _readers.Add(new SourceReader(Node, group, source, this));
@@ -126,6 +138,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
 
             _failures = 0;
             Group.Move.OnPageCopied();
+            Node.Budget.OnPageCopied();
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;
             var hasRecords = !isPage || _isFarBehind;
             if (isPage)
