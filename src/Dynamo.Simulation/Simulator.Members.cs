@@ -19,8 +19,10 @@ internal sealed partial class Simulator
     {
         get
         {
+            // While every node that knows the history is down, the ring is the initial one, whose members may be gone.
             var ring = Ring;
-            return Present.Where(node => ring.IndexOf(node.Name) >= 0);
+            var members = Present.Where(node => ring.IndexOf(node.Name) >= 0);
+            return members.Any() ? members : Present;
         }
     }
 

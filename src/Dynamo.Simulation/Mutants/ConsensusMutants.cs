@@ -32,11 +32,15 @@ internal abstract class ConsensusMutant : Mutant
         ? ConsensusMonitor.StateOf(running, Simulator.Ring.PartitionOf(key))?.Report
         : null;
 
+    /// <summary>Returns the last voter of a key according to a node, or null if a majority needs all voters.</summary>
+    protected NodeId? LastVoterOf(NodeId node, Key key) =>
+        ReportOf(node, key)?.Configuration.Voters is [_, _, .., var last] ? last.Node : null;
+
     protected bool Serves(NodeId node, Key key, int epoch) =>
         ReportOf(node, key) is { Role: GroupRole.Active } report && report.Configuration.Epoch == epoch;
 }
 
-internal sealed class ReadUnchosenValue : ConsensusMutant
+internal sealed class ReadUnchosenValue : MinorityAcceptMutant
 {
     // The voter agrees with any ballot that is not older than its own, so the reader returns it without a round.
     protected override Message? Answer(NodeId from, NodeId to, Message message) =>
@@ -101,7 +105,7 @@ internal sealed class ConfuseBallots : ConsensusMutant
             : message;
 }
 
-internal sealed class MoveWithoutBallots : ConsensusMutant
+internal sealed class MoveWithoutBallots : StaleVoterMutant
 {
     // A page lists the true ballots, but the records arrive with the lowest possible one.
     protected override Message Alter(NodeId from, NodeId to, Message message) => message is RowsReply reply
@@ -112,7 +116,7 @@ internal sealed class MoveWithoutBallots : ConsensusMutant
         : message;
 }
 
-internal sealed class TrustNewVoter : ConsensusMutant
+internal sealed class TrustNewVoter : StaleVoterMutant
 {
     protected override Message Alter(NodeId from, NodeId to, Message message) =>
         message is RowsReply { Report: { Role: GroupRole.Clearing or GroupRole.Syncing, IsSource: false } report } reply
@@ -130,6 +134,7 @@ internal abstract class OldEpochMutant : ConsensusMutant
     {
         GroupStatus status => Withholds(to, status.Group, status.Report.Configuration),
         RowsGet get => Withholds(to, get.Group, get.Configuration),
+        PageGet get => Withholds(to, get.Group, get.Configuration),
         _ => false,
     };
 
@@ -180,7 +185,7 @@ internal sealed class ExpireBallots : ConsensusMutant
     }
 }
 
-internal sealed class ReapOverVetoes : ConsensusMutant
+internal sealed class ReapOverVetoes : StaleVoterMutant
 {
     protected override Message Alter(NodeId from, NodeId to, Message message) =>
         message is TombstoneCheckReply reply ? reply with { Vetoed = [] } : message;
