@@ -79,6 +79,7 @@ public static partial class BucketTypes
         ReadTogetherRequest { Keys: [var first, ..] } => first.Bucket,
         RangeReadRequest range => range.Partition.Bucket,
         ScanRequest scan => scan.Bucket,
+        LogRequest log => log.Bucket,
         UpdateRequest update => update.Key.Bucket,
         DeleteRequest delete => delete.Key.Bucket,
         IncrementRequest increment => increment.Key.Bucket,

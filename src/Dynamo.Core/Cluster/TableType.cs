@@ -47,7 +47,7 @@ internal static class TableType
     /// </remarks>
     public static Outcome? Reject(ClientRequest request) =>
         request is ConsistentWriteRequest or CommitRequest or PutRequest or DeleteRequest or UpdateRequest
-            or IncrementRequest or MergeRequest
+            or IncrementRequest or MergeRequest or TrimLogRequest
         && !request.MayWriteTables && Contains(DataBucket.WithoutMarker(BucketTypes.BucketOf(request)))
             ? new BadRequest("This bucket type holds the tables of the DynamoDB API, and is read-only in other APIs. "
                 + "Write through the DynamoDB endpoint.")

@@ -180,6 +180,7 @@ internal sealed class ConsensusMachine : INodeMachine
             Effects = old.Effects,
         };
         _node.Stalled.Replace(old.Stalled);
+        _node.Unpublished.Replace(old.Unpublished);
         _groups = new GroupTable(_node, oldGroups.DamageReports);
         if (_node.Guard!.IsCleared) _groups.WakeAfter(ReloadDelay);
     }

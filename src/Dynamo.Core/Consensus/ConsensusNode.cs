@@ -26,6 +26,7 @@ internal sealed class ConsensusNode
         Scheduler = new ConsensusScheduler(_random.Next());
         RowThrottle = new RowThrottle(this);
         Stalled = new StalledRows(this);
+        Unpublished = new UnpublishedRows(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
         Moves = new ConcurrencyLimit(this, MaxMoves);
         Budget = new BackgroundBudget(this);
@@ -71,6 +72,8 @@ internal sealed class ConsensusNode
     public RowThrottle RowThrottle { get; }
 
     public StalledRows Stalled { get; }
+
+    public UnpublishedRows Unpublished { get; }
 
     /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
     public ConcurrencyLimit Reconfigurations { get; }

@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The coordinator's side of a get or write of one consistent key.</summary>
-/// <remarks>A write that a voter has rejected because the key is locked is sent again until its deadline.</remarks>
+/// <remarks>A write that a voter has rejected because the key is locked or backlogged is sent again until its deadline.</remarks>
 internal sealed class InFlightConsistent : InFlightCalls
 {
     private static readonly TimeSpan FirstLockWait = TimeSpan.FromMilliseconds(2);
@@ -23,7 +23,7 @@ internal sealed class InFlightConsistent : InFlightCalls
 
     public override Key Key => _key;
 
-    public override int Bytes => _write?.Value?.Body.Length ?? 0;
+    public override int Bytes => (_write?.Value?.Body.Length ?? 0) + (int)(_write?.Capture?.Bytes ?? 0);
 
     public override bool IsReadOnly => _write is null;
 
@@ -50,8 +50,12 @@ internal sealed class InFlightConsistent : InFlightCalls
             return;
         }
 
-        var ttl = write.Value is null ? null : write.Options.Ttl ?? Node.View!.PropertiesOf(_key.Bucket).Ttl;
-        _operation = new ConsistentOperation(OperationKind.Write, write.Condition, Version: 0, write.Value, ttl);
+        var ttl = write.Value is null || write.Capture is not null ? null
+            : write.Options.Ttl ?? Node.View!.PropertiesOf(_key.Bucket).Ttl;
+        _operation = new ConsistentOperation(OperationKind.Write, write.Condition, Version: 0, write.Value, ttl)
+        {
+            Capture = write.Capture,
+        };
         Result = Node.Decode(_key, write.Context, ref _operation);
         if (Result is null) Write();
     }
@@ -65,6 +69,7 @@ internal sealed class InFlightConsistent : InFlightCalls
     private void OnWritten(CallResult result)
     {
         if (result.Status == CallStatus.Locked) this.TryUnlock(_key, result.Record.Intent!, OnUnlockAttempted);
+        else if (result.Status == CallStatus.Backlogged) OnUnlockAttempted(result);
         else if (result.Status == CallStatus.Done) Result = WriteOutcome(_write!, result.Record);
         else Result = result.Failure ?? new ConditionFailed(KeyExists: result.Status == CallStatus.FailedOnExistingKey);
     }

@@ -160,6 +160,10 @@ public sealed class Coordinator : INodeMachine
             case RecoverRow row:
                 Recover(row, now, effects);
                 break;
+            case PublishChanges changes when View is { SelfIndex: >= 0 } && _drain is null && changes.Key.IsSorted:
+                if (_node.Publishers.OnAnnounced(from, changes) is { } waiting) Advance(waiting, now, effects);
+                StartLogWork(now, effects);
+                break;
             case ForwardPut forward:
                 OnForward(from, forward, now, effects);
                 break;
@@ -206,6 +210,7 @@ public sealed class Coordinator : INodeMachine
             Respond(request, request.Abandon(), now, effects);
         _inFlight.Clear();
         _recoveries.Clear();
+        _node.Publishers.Clear();
     }
 
     /// <summary>Throws if an invariant of a request's state machine is violated.</summary>
@@ -226,13 +231,27 @@ public sealed class Coordinator : INodeMachine
     {
         if (View is not { SelfIndex: >= 0 } || _drain is not null || _recoveries.Count == MaxRecoveries) return;
         var recovery = new InFlightRecovery(_node, new RequestOrigin(NextId(), default, now, IsTraced: false), row);
-        if (!_recoveries.TryAdd(row.Key, recovery)) return;
-        recovery.HasResponded = true;
-        _inFlight.Add(recovery.Origin.Id, recovery);
-        recovery.SetDeadline(now, null);
-        recovery.Start(now, effects);
-        recovery.TakeLag();
-        Advance(recovery, now, effects);
+        if (_recoveries.TryAdd(row.Key, recovery)) StartInBackground(recovery, now, effects);
+    }
+
+    private void StartLogWork(Instant now, Effects effects)
+    {
+        while (_node.Publishers.TryTakeDue(out var create))
+        {
+            if (_drain is not null || View!.SelfIndex < 0) _node.Publishers.Clear();
+            else if (create(new RequestOrigin(NextId(), default, now, IsTraced: false)) is { } request)
+                StartInBackground(request, now, effects);
+        }
+    }
+
+    private void StartInBackground(InFlightRequest request, Instant now, Effects effects)
+    {
+        request.HasResponded = true;
+        _inFlight.Add(request.Origin.Id, request);
+        request.SetDeadline(now, null);
+        request.Start(now, effects);
+        request.TakeLag();
+        Advance(request, now, effects);
     }
 
     // Called after every input: responds once the outcome is known, then removes the request or schedules its timer.
@@ -252,13 +271,14 @@ public sealed class Coordinator : INodeMachine
             if (request is InFlightRecovery recovery) _recoveries.Remove(recovery.Row);
             DropFinishedDeadlines();
             if (request.PredatesRingState && --_earlierRequests == 0) ReportEnded(effects);
-            return;
+        }
+        else if (request.Deadline is var deadline && deadline < request.ScheduledTimer)
+        {
+            request.ScheduledTimer = deadline;
+            _deadlines.Enqueue(request.Origin.Id, deadline);
         }
 
-        var deadline = request.Deadline;
-        if (deadline >= request.ScheduledTimer) return;
-        request.ScheduledTimer = deadline;
-        _deadlines.Enqueue(request.Origin.Id, deadline);
+        StartLogWork(now, effects);
     }
 
     // Almost every request ends long before its deadline. Dropping those timers avoids needless wake-ups.
@@ -377,6 +397,9 @@ public sealed class Coordinator : INodeMachine
         ReadTogetherRequest read => new InFlightReadTogether(_node, origin, read),
         RangeReadRequest range => new InFlightRange(_node, origin, range),
         ScanRequest scan => new InFlightScan(_node, origin, scan),
+        LogExtentRequest extent => new InFlightLogExtent(_node, origin, extent),
+        ReadLogRequest read => new InFlightLogRead(_node, origin, read),
+        TrimLogRequest trim => new InFlightLogTrim(_node, origin, trim),
         AcceptLossRequest accept => new InFlightAcceptLoss(_node, origin, accept),
         SafetyRequest safety => new InFlightSafetySurvey(_node, origin, safety),
         VersionLimitRequest limit => new InFlightVersionLimit(_node, origin, limit),
@@ -442,6 +465,7 @@ public sealed class Coordinator : INodeMachine
         ReadTogetherRequest read => read.Timeout,
         RangeReadRequest range => range.Timeout,
         ScanRequest scan => scan.Timeout,
+        LogRequest log => log.Timeout,
         AcceptLossRequest accept => accept.Timeout,
         VersionLimitRequest limit => limit.Timeout,
         UpdateRequest update => update.Options.Timeout,

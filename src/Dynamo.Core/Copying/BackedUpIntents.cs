@@ -15,5 +15,5 @@ internal static class BackedUpIntents
         record.Intent is { Next: { } next, RecordKey: { } recordKey } intent
         && intent.StateIn(key, find(recordKey)) == IntentState.Committed
             ? ConsistentRow.RecordOf(next)
-            : record.WithIntent(null);
+            : record.VersionsOnly();
 }

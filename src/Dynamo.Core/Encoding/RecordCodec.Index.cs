@@ -12,7 +12,7 @@ public static partial class RecordCodec
         if (IsRowSet(record)) return null;
         var from = new WireReader(record);
         SkipRanges(ref from);
-        List<IndexedTerm>? found = null;
+        var found = LogsOf(record)?.ConvertAll(static log => new IndexedTerm(LogId.Field, log.Term(), long.MaxValue));
         for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
         {
             SkipDot(ref from);
@@ -33,6 +33,7 @@ public static partial class RecordCodec
     internal static long? ExpiryOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
     {
         if (IsRowSet(record)) return null;
+        if (field == LogId.Field) return HasLogTerm(record, term) ? long.MaxValue : null;
         var from = new WireReader(record);
         SkipRanges(ref from);
         long? expiry = null;
@@ -56,6 +57,13 @@ public static partial class RecordCodec
         var from = new WireReader(record);
         SkipRanges(ref from);
         return from.Count(MaxSiblings);
+    }
+
+    private static bool HasLogTerm(ReadOnlySpan<byte> record, ReadOnlySpan<byte> term)
+    {
+        foreach (var log in LogsOf(record) ?? [])
+            if (term.SequenceEqual(log.Term())) return true;
+        return false;
     }
 
     // A term that occurs in several siblings keeps the latest expiry time.

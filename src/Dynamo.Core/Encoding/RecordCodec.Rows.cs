@@ -127,7 +127,7 @@ public static partial class RecordCodec
             var path = from.Bytes(Key.MaxNameBytes);
             if (!DataPath.TryRead(path, out _)) from.Fail("A CRDT row has an invalid path.");
             if (IsRowSet(from.Rest)) from.Fail("A CRDT row contains nested rows.");
-            if (HasIntent(from.Rest)) from.Fail("A CRDT row has an intent.");
+            if (HasIntent(from.Rest) || HasChanges(from.Rest)) from.Fail("A CRDT row has an intent or changes.");
             rows.Add(new DataRow(path.ToArray(), from.Failed ? Record.Empty : ReadRecord(ref from)));
         }
 

@@ -12,7 +12,7 @@ namespace Dynamo.Core;
 ///   sibling: node, generation, counter, timestamp, kind (0 tombstone, 1 value, 2 expiring value, 3 expired value),
 ///            for kinds 2 and 3: expiry time (microseconds since the Unix epoch),
 ///            for kinds 1 and 2: content type, content encoding, metadata count, (name, text)*, body
-///   record:  optional intent, vector, sibling count, sibling*
+///   record:  optional intent, optional pending changes, vector, sibling count, sibling*
 ///   CRDT rows (wire only): 16383, count, (path, record)*
 /// </code>
 /// A node is written as 0 and its name when a record first mentions it, and afterwards as k, meaning the k-th node
@@ -55,6 +55,7 @@ public static partial class RecordCodec
 
         var nodes = default(NodeTable);
         WriteIntent(to, record.Intent);
+        WritePending(to, record.Changes, record.Siblings);
         Write(to, record.Clock, ref nodes);
         Write(to, record.Siblings, ref nodes);
     }
@@ -169,15 +170,15 @@ public static partial class RecordCodec
         if (IsRowSet(bytes)) return TryReadRows(bytes, out record, out error);
         var reader = new WireReader(bytes);
         record = Record.Empty;
-        var intent = ReadIntent(ref reader, bytes);
-        Read(ref reader, bytes, out var clock, out var siblings);
+        Read(ref reader, bytes, out var clock, out var siblings, out var intent, out var changes);
         reader.End();
-        if (intent is not null && siblings.Length != 1) reader.Fail("A locked record must have exactly one version.");
+        if ((intent is not null || !changes.IsEmpty) && siblings.Length != 1)
+            reader.Fail("A record with an intent or pending changes must have exactly one version.");
         error = reader.Error ?? "";
         if (reader.Failed) return false;
         if (Record.TryCreate(clock, siblings, bytes, out record))
         {
-            record = record.WithIntent(intent, bytes);
+            record = record.With(intent, changes, bytes);
             return true;
         }
 
@@ -188,22 +189,27 @@ public static partial class RecordCodec
 
     /// <summary>Decodes the clock and siblings of an encoding that is known to be valid.</summary>
     internal static void ReadParts(
-        byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings, out Intent? intent)
+        byte[] bytes, out VersionVector clock, out ImmutableArray<Sibling> siblings, out Intent? intent,
+        out ImmutableArray<CapturedChange> changes)
     {
         var reader = new WireReader(bytes);
-        intent = ReadIntent(ref reader, bytes);
-        Read(ref reader, bytes, out clock, out siblings);
+        Read(ref reader, bytes, out clock, out siblings, out intent, out changes);
         if (reader.Failed) throw new UnreachableException($"A validated record cannot be decoded: {reader.Error}");
     }
 
     /// <summary>Returns whether a valid encoded record has an empty clock.</summary>
     internal static bool IsEmptyRecord(byte[]? bytes) => new WireReader(bytes).Number() == 0;
 
-    private static void Read(ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings)
+    private static void Read(
+        ref WireReader from, byte[] source, out VersionVector clock, out ImmutableArray<Sibling> siblings,
+        out Intent? intent, out ImmutableArray<CapturedChange> changes)
     {
+        intent = ReadIntent(ref from, source);
+        var pending = SkipPending(ref from, source);
         var nodes = default(NodeTable);
         clock = ReadVector(ref from, ref nodes);
         siblings = ReadSiblings(ref from, ref nodes, source);
+        changes = pending.IsEmpty ? [] : ReadPending(ref from, pending, CurrentImage(siblings));
     }
 
     // Skips a record, validating only its lengths and counts.
@@ -227,6 +233,7 @@ public static partial class RecordCodec
     private static void SkipRanges(ref WireReader from)
     {
         SkipIntent(ref from);
+        SkipPending(ref from);
         for (var ranges = from.Count(MaxRanges); ranges > 0 && !from.Failed; ranges--)
         {
             SkipNode(ref from);
@@ -356,6 +363,7 @@ public static partial class RecordCodec
     internal static ulong DigestOfNext(ref WireReader from)
     {
         SkipIntent(ref from);
+        SkipPending(ref from);
         var rest = from.Rest;
         SkipRanges(ref from);
         var hash = Hash(rest[..^from.Remaining], 0);
@@ -386,11 +394,13 @@ public static partial class RecordCodec
         var bytes = ToBytes(record);
         var from = new WireReader(bytes);
         var intent = ReadIntent(ref from, bytes);
+        var changes = SkipPending(ref from).IsEmpty ? [] : record.Changes;
         var start = from.Position;
         SkipRanges(ref from);
         var siblings = from.Count(MaxSiblings);
         var to = new WireWriter(from.Position - start + (siblings * 2 * MinSiblingBytes));
         WriteIntent(to, intent?.Header());
+        if (!changes.IsEmpty) WritePending(to, [.. changes.Select(static c => c with { Old = null, New = null })], []);
         to.Raw(bytes.AsSpan(start, from.Position - start));
         for (; siblings > 0 && !from.Failed; siblings--)
         {

@@ -57,6 +57,9 @@ public sealed class NodeCounters
     /// <summary>The counters and gauges of transactions.</summary>
     internal TransactionCounts Transactions { get; private set; }
 
+    /// <inheritdoc cref="Observation.ChangesPending"/>
+    internal Observation.ChangesPending Unpublished { get; private set; } = new(0, TimeSpan.Zero);
+
     /// <summary>The number of waiting watch requests, and the size of the change logs in bytes.</summary>
     internal (int Watchers, long LogBytes) Watches { get; private set; }
 
@@ -97,6 +100,9 @@ public sealed class NodeCounters
                 break;
             case Observation.GroupsUnsettled groups:
                 GroupsUnsettled = groups.Count;
+                break;
+            case Observation.ChangesPending pending:
+                Unpublished = pending;
                 break;
             case Observation.TransactionsOpen or Observation.LocksHeld or Observation.LockRecovered:
                 Transactions = Transactions.After(observation);

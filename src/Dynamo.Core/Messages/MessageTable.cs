@@ -32,12 +32,13 @@ internal static class MessageTable
         IncrementTicket => new(Tag.IncrementTicket, 0, To.Coordinator, Request),
 
         // Consistent buckets.
-        ConsistentCall m => new(Tag.ConsistentCall, m is { Operation.IsTransactional: true } ? 7 : 6, To.Consensus, Request),
+        ConsistentCall m => new(Tag.ConsistentCall, m.Operation?.Level ?? 6, To.Consensus, Request),
         ConsistentReply => new(Tag.ConsistentReply, 6, To.Coordinator, Request),
         PaxosPrepare => new(Tag.PaxosPrepare, 6, To.Consensus, Request),
         PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
         PaxosRead => new(Tag.PaxosRead, 6, To.Consensus, Request),
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
+        PublishChanges => new(Tag.PublishChanges, LogId.Level, To.Coordinator, Request),
         BallotRequest => new(Tag.BallotRequest, BallotRequest.Level, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
         VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),

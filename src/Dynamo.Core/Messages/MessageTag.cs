@@ -99,6 +99,7 @@ internal enum MessageTag : byte
     NodeStoppingReply = 211,
     RangeCheck = 220,
     RangeCheckReply = 221,
+    PublishChanges = 240,
     EncryptionGet = 251,
     EncryptionGetReply = 252,
 }

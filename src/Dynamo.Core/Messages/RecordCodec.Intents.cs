@@ -3,7 +3,8 @@ namespace Dynamo.Core;
 /// <content>
 /// The intent that precedes the record of a locked key:
 /// <code>
-///   16382, length, then: id, attempt (8 bytes), record bucket, record name, base, sibling count (0 or 1), sibling
+///   16382, length, then: id, attempt (8 bytes), record bucket, record name, base, sibling count (0 or 1), sibling,
+///   and from protocol level 8 an optional capture
 /// </code>
 /// </content>
 public static partial class RecordCodec
@@ -27,6 +28,7 @@ public static partial class RecordCodec
         body.Bytes(intent.RecordKey is null ? default : intent.RecordKey.Name);
         body.Signed(intent.Base);
         Write(body, intent.Next is null ? [] : [intent.Next], includeExpiry: true);
+        if (intent.Capture is not null) Write(body, intent.Capture);
         to.Count(IntentMarker);
         to.Bytes(body.Written);
     }
@@ -43,6 +45,7 @@ public static partial class RecordCodec
         var intent = new Intent(from.Signed(), from.Fixed64(), ReadRecordKey(ref from), from.Signed());
         var nodes = default(NodeTable);
         var next = ReadSiblings(ref from, ref nodes, source);
+        if (from.Position < end && !from.Failed) intent = intent with { Capture = ReadCapture(ref from) };
         if (from.Position != end || next.Length > 1) from.Fail("An intent is malformed.");
         return next is [var only] ? intent with { Next = only } : intent;
     }
@@ -55,6 +58,26 @@ public static partial class RecordCodec
         if (Key.TryRead(bucket, name, out var key) && SortedBucket.IsReserved(key.Bucket)) return key;
         from.Fail("An intent names no transaction record.");
         return null;
+    }
+
+    // Consumes an intent, without decoding its value.
+    private static Capture? CaptureOfIntent(ref WireReader record)
+    {
+        if (!HasIntent(record.Rest)) return null;
+        record.Number();
+        var from = new WireReader(record.Bytes(MaxIntentBytes));
+        from.Number();
+        from.Fixed64();
+        from.Bytes(Key.MaxBucketBytes);
+        from.Bytes(Key.MaxNameBytes);
+        from.Number();
+        if (from.Count(1) == 1)
+        {
+            SkipDot(ref from);
+            SkipAfterDot(ref from);
+        }
+
+        return from is { Remaining: > 0, Failed: false } ? ReadCapture(ref from) : null;
     }
 
     private static void SkipIntent(ref WireReader from)

@@ -6,6 +6,9 @@ namespace Dynamo.Core;
 // The messages of consistent buckets.
 public static partial class WireCodec
 {
+    // Added to an operation's kind if a capture follows it.
+    private const byte CapturedOperation = 0x40;
+
     internal delegate T ReadElement<out T>(ref WireReader from);
 
     internal static void Write(WireWriter to, Ballot ballot) => to.Number((ulong)ballot.Value);
@@ -21,7 +24,7 @@ public static partial class WireCodec
         tag is >= MessageTag.ConsistentCall and <= MessageTag.BallotRequest or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
-            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply;
+            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges;
 
     private static void WriteConsensus(WireWriter to, Message message)
     {
@@ -60,6 +63,13 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 KeyWithPosition(to, m.Key);
                 Write(to, m.Chosen);
+                break;
+            case PublishChanges m:
+                KeyWithPosition(to, m.Key);
+                RecordCodec.Write(to, m.Log);
+                to.Signed(m.Version);
+                to.Count(m.Bytes);
+                to.Bool(m.IsUrgent);
                 break;
             case PaxosRead m:
                 Id(to, m.Id);
@@ -212,6 +222,8 @@ public static partial class WireCodec
         MessageTag.PaxosAccept => new PaxosAccept(
             Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
         MessageTag.BallotRequest => new BallotRequest(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from)),
+        MessageTag.PublishChanges => new PublishChanges(
+            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue), from.Bool()),
         MessageTag.PaxosRead => new PaxosRead(Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch)),
         MessageTag.PaxosReply => new PaxosReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),
@@ -251,7 +263,8 @@ public static partial class WireCodec
 
     private static void Operation(WireWriter to, ConsistentOperation operation)
     {
-        to.Byte((byte)operation.Kind);
+        to.Byte((byte)((byte)operation.Kind | (operation.Capture is null ? 0 : CapturedOperation)));
+        if (operation.Capture is not null) RecordCodec.Write(to, operation.Capture);
         to.Byte((byte)operation.Condition);
         to.Signed(operation.Version);
         to.Bool(operation.Value is not null);
@@ -265,9 +278,17 @@ public static partial class WireCodec
 
     private static ConsistentOperation Operation(ref WireReader from)
     {
+        var code = from.Byte();
+        var (kind, isCaptured) = ((OperationKind)(code & ~CapturedOperation), (code & CapturedOperation) != 0);
+        if (isCaptured ? kind is not (OperationKind.Write or OperationKind.Clear) : kind > OperationKind.Range)
+            from.Fail($"An operation has the unknown kind {code}.");
+        var capture = isCaptured ? RecordCodec.ReadCapture(ref from) : null;
         var operation = new ConsistentOperation(
-            Enum(ref from, OperationKind.Range), Enum(ref from, WriteCondition.Unchanged), from.Signed(),
-            from.Bool() ? RecordCodec.ReadValue(ref from) : null, OptionalSpan(ref from));
+            kind, Enum(ref from, WriteCondition.Unchanged), from.Signed(),
+            from.Bool() ? RecordCodec.ReadValue(ref from) : null, OptionalSpan(ref from))
+        {
+            Capture = capture,
+        };
         if (operation.Kind == OperationKind.Range)
             return operation with { Range = SortRange(ref from), Limit = from.Count(RangeReadRequest.MaxLimit) };
         if (operation.Kind is not (OperationKind.Lock or OperationKind.Apply or OperationKind.Discard)) return operation;
@@ -278,7 +299,7 @@ public static partial class WireCodec
     private static ConsistentReply ReadConsistentReply(ref WireReader from)
     {
         var reply = new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.Queued), from.Fixed64(), RecordCodec.ReadRecord(ref from));
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.Backlogged), from.Fixed64(), RecordCodec.ReadRecord(ref from));
         return reply.Status == CallStatus.Rows ? reply with { Rows = RangeRows(ref from) } : reply;
     }
 

@@ -16,6 +16,9 @@ public sealed record ConsistentWriteRequest(Key Key, Value? Value, WriteConditio
     /// <summary>The context of an earlier get or write, for <see cref="WriteCondition.Unchanged"/>.</summary>
     /// <remarks>An empty context, or that of a <see cref="NotFound"/>, requires the key to be absent.</remarks>
     public ReadOnlyMemory<byte> Context { get; init; }
+
+    /// <summary>The change log in which to record the write, or null.</summary>
+    internal Capture? Capture { get; init; }
 }
 
 /// <summary>The condition of a <see cref="ConsistentWriteRequest"/>.</summary>

@@ -13,7 +13,8 @@ internal sealed record MergeRequest(Key Key, Record Record) : ClientRequest
     internal static Outcome? Reject(MergeRequest merge, ClusterView view, NodeSettings settings)
     {
         var (key, record) = (merge.Key, merge.Record);
-        if (record.IsEmpty || record.Intent is not null || key.IsData != record.Rows is not null || (key.IsData && key.Path.Length > 0))
+        if (record.IsEmpty || record.Intent is not null || !record.Changes.IsEmpty
+            || key.IsData != record.Rows is not null || (key.IsData && key.Path.Length > 0))
             return new BadRequest("The record is empty or does not match the kind of key.");
         if (record.BodyBytes > settings.MaxRecordBytes)
             return new TooLarge($"All versions together have {record.BodyBytes} bytes; at most {settings.MaxRecordBytes} are allowed.");

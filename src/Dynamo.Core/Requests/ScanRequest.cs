@@ -16,6 +16,10 @@ internal sealed record ScanRequest(string Bucket, ScanCursor From, PartitionId L
     /// <summary>The timeout, 1 millisecond to 1 hour, or null for the configured default.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>Whether to abort the pending transactions that no change log records. It is not serialized.</summary>
+    /// <remarks>A copy of the bucket could otherwise have half of one, which the log cannot undo.</remarks>
+    public bool AbortsUncaptured { get; init; }
+
     /// <summary>Returns the rejection of a malformed request, otherwise null.</summary>
     /// <param name="partitions">The number of partitions in the ring.</param>
     public Outcome? Validate(int partitions) =>

@@ -53,6 +53,9 @@ public sealed record TransactionAction(
     /// <inheritdoc cref="PutOptions.Ttl"/>
     public TimeSpan? Ttl { get; init; }
 
+    /// <summary>The change log in which to record the action, or null. It is not serialized.</summary>
+    internal LogId? Log { get; init; }
+
     /// <summary>Returns the reason why the action is malformed, or null.</summary>
     internal string? FindError() =>
         !Enum.IsDefined(Kind) || !Enum.IsDefined(Condition) ? "Its kind or condition is unknown."

@@ -12,6 +12,9 @@ internal sealed record Intent(long Id, ulong Attempt, Key? RecordKey = null, lon
     /// <summary>The id that matches every intent of an attempt.</summary>
     public const long AnyId = 0;
 
+    /// <summary>The change log in which applying the intent is recorded, or null.</summary>
+    public Capture? Capture { get; init; }
+
     /// <summary>Whether the lock only helps a read of several keys to finish, so that any node may remove it.</summary>
     public bool IsReadLock => RecordKey is null;
 

@@ -19,6 +19,7 @@ public sealed class Record : IEquatable<Record>
     private VersionVector? _clock;
     private ImmutableArray<Sibling> _siblings;
     private Intent? _intent;
+    private ImmutableArray<CapturedChange> _changes = [];
     private byte[]? _bytes;
 
     private Record(VersionVector? clock, ImmutableArray<Sibling> siblings, byte[]? bytes = null)
@@ -54,6 +55,16 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
+    /// <summary>The changes of a consistent key that may not be in their logs yet, oldest first.</summary>
+    internal ImmutableArray<CapturedChange> Changes
+    {
+        get
+        {
+            if (Volatile.Read(ref _clock) is null) ReadBytes();
+            return _changes;
+        }
+    }
+
     /// <summary>Whether the record has no history.</summary>
     public bool IsEmpty => Volatile.Read(ref _clock) is not { } clock ? RecordCodec.IsEmptyRecord(_bytes) : clock.IsEmpty && Rows is null;
 
@@ -75,13 +86,14 @@ public sealed class Record : IEquatable<Record>
         }
     }
 
-    /// <summary>The total size of all values in bytes, including one that an intent holds.</summary>
+    /// <summary>The total size of all values in bytes, including those in an intent and in pending changes.</summary>
     public long BodyBytes
     {
         get
         {
             if (Rows is not null) return Rows.BodyBytes;
             long bytes = Intent?.Next?.Value?.Body.Length ?? 0;
+            foreach (var change in Changes) bytes += change.Old?.Body.Length ?? 0;
             foreach (var sibling in Siblings) bytes += sibling.Value?.Body.Length ?? 0;
             return bytes;
         }
@@ -90,11 +102,19 @@ public sealed class Record : IEquatable<Record>
     /// <summary>A cheap estimate of the record's size in bytes.</summary>
     internal long EstimatedSize => Bytes?.Length ?? Rows?.EstimatedSize ?? BodyBytes;
 
-    /// <summary>Returns the same versions with another intent, or with none.</summary>
-    /// <param name="intent">The intent.</param>
+    /// <summary>Returns the same versions and changes with another intent, or with none.</summary>
+    internal Record WithIntent(Intent? intent) => With(intent, Changes);
+
+    /// <summary>Returns the versions alone, without an intent or pending changes.</summary>
+    internal Record VersionsOnly() => With(intent: null, changes: []);
+
+    /// <summary>Returns the same versions with another intent and other pending changes.</summary>
+    /// <param name="intent">The intent, or null.</param>
+    /// <param name="changes">The changes.</param>
     /// <param name="bytes">The encoding of the result, if it is known.</param>
-    internal Record WithIntent(Intent? intent, byte[]? bytes = null) =>
-        ReferenceEquals(intent, Intent) ? this : new Record(Clock, Siblings, bytes) { _intent = intent };
+    internal Record With(Intent? intent, ImmutableArray<CapturedChange> changes, byte[]? bytes = null) =>
+        ReferenceEquals(intent, Intent) && (changes == Changes || (changes.IsEmpty && Changes.IsEmpty)) ? this
+            : new Record(Clock, Siblings, bytes) { _intent = intent, _changes = changes };
 
     /// <summary>Wraps a trusted encoding, which is parsed on first use.</summary>
     internal static Record OfBytes(byte[] bytes) => new(null, default, bytes);
@@ -272,7 +292,7 @@ public sealed class Record : IEquatable<Record>
     public bool Equals(Record? other) =>
         ReferenceEquals(this, other)
         || (other is not null && Clock.Equals(other.Clock) && Siblings.AsSpan().SequenceEqual(other.Siblings.AsSpan())
-            && Equals(Rows, other.Rows) && Equals(Intent, other.Intent));
+            && Equals(Rows, other.Rows) && Equals(Intent, other.Intent) && Changes.SequenceEqual(other.Changes));
 
     public override bool Equals(object? obj) => Equals(obj as Record);
 
@@ -287,9 +307,10 @@ public sealed class Record : IEquatable<Record>
 
     private VersionVector ReadBytes()
     {
-        RecordCodec.ReadParts(Bytes!, out var clock, out var siblings, out var intent);
+        RecordCodec.ReadParts(Bytes!, out var clock, out var siblings, out var intent, out var changes);
         _siblings = siblings;
         _intent = intent;
+        _changes = changes;
         Volatile.Write(ref _clock, clock);
         return clock;
     }

@@ -139,9 +139,9 @@ public sealed record BackupManifest
             var path = Path.Combine(folder, FileName);
             if (!File.Exists(path)) throw new StorageOpenException($"{folder} is not a backup: it has no {FileName}.");
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
-            if (manifest.Format > Schema.TransactionalVersion)
+            if (manifest.Format > Schema.CapturedVersion)
                 throw new StorageOpenException(
-                    $"The backup {folder} has format {manifest.Format}; this version reads up to {Schema.TransactionalVersion}.");
+                    $"The backup {folder} has format {manifest.Format}; this version reads up to {Schema.CapturedVersion}.");
             foreach (var file in manifest.Files)
             {
                 if (file.Name != Path.GetFileName(file.Name)) throw new StorageOpenException($"{path} names a file outside its folder.");

@@ -175,7 +175,9 @@ internal sealed record PackedRow(byte[] Body, ulong Generation, ulong Floor, Row
     {
         var body = RecordCodec.ToBytes(stored.Record, scratch);
         terms = IndexRows.TermsOf(body);
-        var kind = stored.Record.IsDeleted ? RowKind.Deleted : terms.Count > 0 ? RowKind.Indexed : RowKind.Plain;
+
+        // A tombstone has a term while it has pending changes.
+        var kind = terms.Count > 0 ? RowKind.Indexed : stored.Record.IsDeleted ? RowKind.Deleted : RowKind.Plain;
         return new PackedRow(body, stored.Generation, stored.Floor, kind);
     }
 

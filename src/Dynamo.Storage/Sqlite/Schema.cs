@@ -44,8 +44,14 @@ internal static class Schema
     /// <remarks>Earlier releases would take such rows for corrupt ones. The tables are the same.</remarks>
     public const int TransactionalVersion = 7;
 
-    /// <summary>The <see cref="TransactionalVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
+    /// <summary>The <see cref="TransactionalVersion"/> while the redo log holds writes.</summary>
     public const int TransactionalVersionWithRedoLog = 8;
+
+    /// <summary>The format that replaces the earlier ones for good once a row has been captured for a change log.</summary>
+    public const int CapturedVersion = 9;
+
+    /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
+    public const int CapturedVersionWithRedoLog = 10;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -102,27 +108,36 @@ internal static class Schema
 
     /// <summary>Returns whether a database of a format version lacks writes that are in a redo log.</summary>
     public static bool HasRedoLog(long version) =>
-        version is FirstVersionWithRedoLog or VersionWithRedoLog or TransactionalVersionWithRedoLog;
+        version is FirstVersionWithRedoLog or VersionWithRedoLog or TransactionalVersionWithRedoLog
+            or CapturedVersionWithRedoLog;
 
     /// <summary>Records in the open transaction whether the redo log holds writes.</summary>
     public static void SetHasRedoLog(Connection connection, bool hasRedoLog)
     {
         var current = connection.Number("PRAGMA user_version");
-        var version = current >= TransactionalVersion
-            ? hasRedoLog ? TransactionalVersionWithRedoLog : TransactionalVersion
-            : hasRedoLog ? VersionWithRedoLog : Version;
+        var version = VersionFor(current, hasRedoLog);
         if (version != current) connection.Execute($"PRAGMA user_version = {version}");
     }
 
-    /// <summary>Raises the format to a transactional one in the open transaction.</summary>
+    /// <summary>Returns the lowest format that can hold a row, given its encoded record or version metadata.</summary>
+    public static int VersionOf(Key key, ReadOnlySpan<byte> record) => RecordCodec.IsCaptured(record) ? CapturedVersion
+        : key.IsSorted || RecordCodec.HasIntent(record) ? TransactionalVersion
+        : Version;
+
+    /// <summary>Raises the format to a result of <see cref="VersionOf"/> in the open transaction.</summary>
     /// <remarks>A redo log of format 4 holds no row that needs this, and is replaced before any other write.</remarks>
-    public static void SetTransactional(Connection connection)
+    public static void Raise(Connection connection, int version)
     {
         var current = connection.Number("PRAGMA user_version");
-        if (current >= TransactionalVersion) return;
-        var version = HasRedoLog(current) ? TransactionalVersionWithRedoLog : TransactionalVersion;
-        connection.Execute($"PRAGMA user_version = {version}");
+        if (current < version) connection.Execute($"PRAGMA user_version = {VersionFor(version, HasRedoLog(current))}");
     }
+
+    private static int VersionFor(long format, bool hasRedoLog) => format switch
+    {
+        >= CapturedVersion => hasRedoLog ? CapturedVersionWithRedoLog : CapturedVersion,
+        >= TransactionalVersion => hasRedoLog ? TransactionalVersionWithRedoLog : TransactionalVersion,
+        _ => hasRedoLog ? VersionWithRedoLog : Version,
+    };
 
     /// <summary>Creates or checks the tables, then durably increments and returns the open count (first: 1).</summary>
     /// <exception cref="StorageOpenException">The file belongs to another program or a newer version.</exception>
@@ -158,10 +173,10 @@ internal static class Schema
     /// <exception cref="StorageOpenException">It is a newer one.</exception>
     public static void CheckVersion(long version, string path)
     {
-        if (version > TransactionalVersionWithRedoLog)
+        if (version > CapturedVersionWithRedoLog)
             throw new StorageOpenException(
                 $"{path} was written by a newer Dynamo: its format is {version}, "
-                + $"and this version supports up to {TransactionalVersionWithRedoLog}.");
+                + $"and this version supports up to {CapturedVersionWithRedoLog}.");
     }
 
     /// <summary>Rejects a database that is not a Dynamo store.</summary>

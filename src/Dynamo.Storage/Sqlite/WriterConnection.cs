@@ -22,7 +22,7 @@ internal sealed class WriterConnection : Connection
     private readonly IndexTable _index;
     private readonly Func<long> _nextLargeId;
     private Statement? _selectRecord;
-    private bool _isFormatTransactional;
+    private int _format = Schema.Version;
 
     /// <summary>Opens the connection. <paramref name="nextLargeId"/> must return unique ids for large bodies.</summary>
     public WriterConnection(string path, SqliteOptions options, RowCache cache, Memtable memtable, Func<long> nextLargeId)
@@ -114,7 +114,7 @@ internal sealed class WriterConnection : Connection
     {
         if (InTransaction) _ = Handle.Execute("ROLLBACK");
         _index.ClearFieldCache();
-        _isFormatTransactional = false;
+        _format = Schema.Version;
         return !InTransaction;
     }
 
@@ -281,14 +281,16 @@ internal sealed class WriterConnection : Connection
         _index.Change(id.Partition, id.Key, previous?.Terms ?? [], terms);
     }
 
+    private void RaiseFormat(Key key, ReadOnlySpan<byte> record)
+    {
+        if (_format == Schema.CapturedVersion || Schema.VersionOf(key, record) is var needed && needed <= _format) return;
+        Schema.Raise(this, needed);
+        _format = needed;
+    }
+
     private void Store(PartitionId partition, Key key, StoredRecord stored, RowKind kind, byte[] inline, long? large)
     {
-        if (!_isFormatTransactional && (key.IsSorted || RecordCodec.HasIntent(inline)))
-        {
-            Schema.SetTransactional(this);
-            _isFormatTransactional = true;
-        }
-
+        RaiseFormat(key, inline);
         var sum = Rows.RecordChecksum(partition, key.BucketUtf8, key.Name, kind, stored.Generation, stored.Floor, inline, large);
         _putRecord.Bind(1, partition.Index).Bind(2, key.BucketUtf8).Bind(3, key.Name).Bind(4, (long)kind).Bind(5, sum)
             .Bind(6, stored.Generation).Bind(7, stored.Floor).Bind(8, inline).Bind(9, large).Run();

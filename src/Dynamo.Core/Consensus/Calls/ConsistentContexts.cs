@@ -27,7 +27,7 @@ internal static class ConsistentContexts
     /// <summary>Returns the <see cref="Found"/> or <see cref="NotFound"/> for a key's committed record.</summary>
     public static Outcome OutcomeOf(this CoordinatingNode node, Key key, Record record, bool includeRecord = false)
     {
-        var included = includeRecord ? record.WithIntent(null) : null;
+        var included = includeRecord ? record.VersionsOnly() : null;
         return record.Siblings is [{ IsTombstone: false } value]
             ? new Found(record.Siblings, node.ContextOf(key, value.Dot)) { Record = included }
             : new NotFound(node.ContextOf(key, null), DeletedAt: null) { Record = included };

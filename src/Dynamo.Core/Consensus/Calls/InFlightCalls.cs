@@ -24,6 +24,9 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
     /// <summary>Whether the request changes no value.</summary>
     public abstract bool IsReadOnly { get; }
 
+    /// <inheritdoc cref="ScanRequest.AbortsUncaptured"/>
+    public virtual bool AbortsUncaptured => false;
+
     /// <summary>The number of owners of the latest call's key.</summary>
     public int Owners { get; set; }
 
@@ -59,6 +62,10 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
     public void CallToCleanUp(Key key, ConsistentOperation call, Action<CallResult> then) =>
         Call(key, call, Now + Node.Settings.RequestTimeout, then);
 
+    /// <summary>Starts a call like <see cref="CallToCleanUp"/>, and prefers a certain owner for its rounds.</summary>
+    public void CallAt(NodeId proposer, Key key, ConsistentOperation call, Action<CallResult> then) =>
+        Call(key, call, Now + Node.Settings.RequestTimeout, then, proposer);
+
     public void OnCallEnded(VoterCall call) => _calls.Remove(call);
 
     public sealed override void Start(Instant now, Effects effects)
@@ -70,8 +77,8 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
 
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        if (message is not ConsistentReply reply) return;
         BeginStep(now, effects);
+        if (message is not ConsistentReply reply) return;
         for (var i = 0; i < _calls.Count; i++)
         {
             if (!_calls[i].Expects(from, reply)) continue;
@@ -80,7 +87,7 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
         }
     }
 
-    public sealed override void OnTime(Instant now, Effects effects)
+    public override void OnTime(Instant now, Effects effects)
     {
         BeginStep(now, effects);
         foreach (var call in _calls.ToArray()) call.OnTime();
@@ -89,7 +96,7 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
         _onTimer!();
     }
 
-    public sealed override void OnView(ClusterView view, Instant now, Effects effects)
+    public override void OnView(ClusterView view, Instant now, Effects effects)
     {
         BeginStep(now, effects);
         foreach (var call in _calls.ToArray()) call.OnView(view);
@@ -121,7 +128,8 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
     /// <summary>Returns the outcome for a request whose time is up and that has written nothing.</summary>
     protected TimedOut Timeout() => new(IsReadOnly ? QuorumKind.PR : QuorumKind.PW, Majority, 0);
 
-    private void Call(Key key, ConsistentOperation call, Instant deadline, Action<CallResult> then)
+    private void Call(
+        Key key, ConsistentOperation call, Instant deadline, Action<CallResult> then, NodeId proposer = default)
     {
         if (Now >= deadline)
         {
@@ -129,7 +137,10 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
             return;
         }
 
-        var started = new VoterCall(this, _started == 0 ? 0 : FirstLaterNumber + _started, key, call, deadline, then);
+        var started = new VoterCall(this, _started == 0 ? 0 : FirstLaterNumber + _started, key, call, deadline, then)
+        {
+            Proposer = proposer,
+        };
         _started++;
         _calls.Add(started);
         started.StartPass();

@@ -48,6 +48,9 @@ internal sealed class VoterCall(
         Ended,
     }
 
+    /// <summary>The owner to try before the first one, or none.</summary>
+    public NodeId Proposer { get; init; }
+
     public Instant Deadline => Instant.Min(Instant.Min(_retryAt, _probeAt), deadline);
 
     /// <summary>Whether a client's write is in flight.</summary>
@@ -89,6 +92,7 @@ internal sealed class VoterCall(
             isOwner &= others.Contains(Node.Self);
         }
 
+        if (_passes == 0 && reachable.Remove(Proposer)) reachable.Insert(0, Proposer);
         if (isOwner && _passes == 0 && reachable[0] != Node.Self && LocalAttempt() is { } local)
             _candidates.Add((Node.Self, local));
         foreach (var owner in reachable) _candidates.Add((owner, operation));
@@ -108,7 +112,7 @@ internal sealed class VoterCall(
         switch (reply.Status)
         {
             case CallStatus.Done or CallStatus.FailedOnExistingKey or CallStatus.FailedOnAbsentKey or CallStatus.Locked
-                or CallStatus.Rows:
+                or CallStatus.Rows or CallStatus.Backlogged:
                 End(new CallResult(reply.Status, reply.Record) { Rows = reply.Rows });
                 break;
             case var _ when !IsCalling(from):

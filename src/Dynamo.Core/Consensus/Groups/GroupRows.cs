@@ -19,6 +19,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     {
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
         node.Stalled.Track(group, key, row.Record);
+        node.Unpublished.Track(group, key, row.Record);
         node.Occupancy.OnChange(Partition, key);
         return new StoreChange.PutRecord(Partition, key, row.ToStored());
     }
@@ -27,6 +28,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     {
         node.Ages.OnRemoved(key);
         node.Stalled.Track(group, key, Record.Empty);
+        node.Unpublished.Track(group, key, Record.Empty);
         node.Occupancy.OnChange(Partition, key);
         return new StoreChange.RemoveRecord(Partition, key);
     }

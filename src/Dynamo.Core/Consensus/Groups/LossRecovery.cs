@@ -16,6 +16,9 @@ internal sealed class LossRecovery(
 
     // By partition: the epoch in which the previous survey found the group lost.
     private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found : [];
+
+    // By partition: the epoch of a forced configuration. They outlast a request, so a repeated one finds them too.
+    private readonly Dictionary<int, int> _forcedIn = [];
     private int _firstPartition;
     private int _notServing;
     private int _timeouts;
@@ -70,7 +73,7 @@ internal sealed class LossRecovery(
         }
         else if (_notServing == 0)
         {
-            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []));
+            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []) { Version = IdentifyLoss() });
         }
         else
         {
@@ -84,6 +87,7 @@ internal sealed class LossRecovery(
         var partition = _firstPartition + offset;
         var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
         var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
+        if (group.Latest.IsForced) _forcedIn[partition] = group.Latest.Epoch;
         if (group.HasMajority) return;
         _notServing++;
 
@@ -98,6 +102,10 @@ internal sealed class LossRecovery(
         if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) Force(new PartitionId(partition), latest);
         _lostIn[partition] = latest.Epoch;
     }
+
+    // Returns a number that differs for each loss, or 0 if nothing was lost.
+    private long IdentifyLoss() => (long)_forcedIn.Aggregate(
+        0UL, static (sum, forced) => sum ^ VersionsHash.Mix(((ulong)(uint)forced.Key << 32) | (uint)forced.Value));
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {

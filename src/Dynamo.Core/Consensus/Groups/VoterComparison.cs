@@ -119,6 +119,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         {
             Group.Reaper.TrackIfNew(key, row);
             Node.Stalled.TrackIfNew(Group, key, row.Record);
+            Node.Unpublished.TrackIfNew(Group, key, row.Record);
         }
 
         _page = page;

@@ -27,8 +27,9 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     /// <summary>Whether a row is stored.</summary>
     public bool Exists => !Promised.IsNone;
 
-    /// <summary>Whether the row has a value or an intent. Any other row counts as a tombstone.</summary>
-    public bool HasContent => !Accepted.IsNone && (!Record.IsDeleted || Record.Intent is not null);
+    /// <summary>Whether the row has a value, an intent or pending changes. Any other row counts as a tombstone.</summary>
+    public bool HasContent =>
+        !Accepted.IsNone && (!Record.IsDeleted || Record.Intent is not null || !Record.Changes.IsEmpty);
 
     /// <summary>The time at which the value expires, or never. A value does not expire while it is locked.</summary>
     public Instant ExpiresAt => Record.Intent is null ? new Instant(Record.NextExpiry) : Instant.Never;

@@ -24,6 +24,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private Ballot _ballot;
     private Ballot _highestSeen;
     private (Ballot Accepted, Record Record) _latest;
+    private Record _proposed = Record.Empty;
     private int _failures;
     private int _timeouts;
     private bool _isLarge, _wasRejected;
@@ -135,7 +136,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         foreach (var voter in group.Configuration.Voters)
         {
             var peer = voter.Node;
-            if (peer == Node.Self || ConsistentRow.LastWriteOf(row.Record, voter) != row.Accepted.Value) continue;
+            if (peer == Node.Self || !IsLastProposer(row, voter)) continue;
             if (!Node.IsReachable(peer) || Node.IsSuspect(peer) || Node.View.WayTo(peer) > TimeSpan.Zero) break;
             Node.Send(peer, new BallotRequest(NewRequest(), key, row.Accepted));
             Node.ExpectResponse(peer);
@@ -145,6 +146,12 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         return false;
     }
+
+    // The writer also runs the round that clears a captured write, which follows that write directly.
+    private static bool IsLastProposer(ConsistentRow row, Voter voter) =>
+        new Ballot(ConsistentRow.LastWriteOf(row.Record, voter)) is var written
+        && (written == row.Accepted || (!written.IsNone && written.Value == ConsistentRow.VersionOf(row.Record)
+            && written.Next() == row.Accepted));
 
     private void OnBallotResponse(Vote vote)
     {
@@ -206,6 +213,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Proposal.Verify(_latest.Record, record, _queue);
+        _proposed = record;
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
     }
 
@@ -238,6 +246,11 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         Node.ChosenBallots.Add(key, _ballot);
         _failures = 0;
         _timeouts = 0;
+
+        // The publisher's own rounds would otherwise announce its keys again and again.
+        if (_queue.Exists(static pending => pending.IsBackground || pending.Operation.Kind
+            is not (OperationKind.Read or OperationKind.ReadIfAgreed or OperationKind.Clear)))
+            Node.Unpublished.Announce(key, _proposed);
         foreach (var pending in _queue)
         {
             // An earlier attempt that is not part of the chosen record can never be chosen.

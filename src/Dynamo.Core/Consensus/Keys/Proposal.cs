@@ -15,7 +15,8 @@ internal static class Proposal
         Instant now)
     {
         var voters = configuration.Voters;
-        var record = latest.Intent is { } intent ? Resolve(latest, intent, queue, voters) : latest;
+        var changes = latest.Changes.Clear(queue);
+        var record = latest.Intent is { } intent ? Resolve(latest, intent, queue, voters, now, ref changes) : latest;
         var timestamp = Math.Max(now.Microseconds, record.LatestTimestamp + 1);
         var tombstone = new Sibling(ConsistentRow.DotOf(ballot.Value), timestamp, null);
 
@@ -32,8 +33,9 @@ internal static class Proposal
         // A write that another proposer has adopted is not applied again, even if the key has been locked since. No
         // other may follow it in this round, because that would overwrite the evidence.
         var (changer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
-        if (changer is null && record.Intent is null
-            && queue.Find(p => p.Operation.IsChange && p.Operation.IsSatisfiedBy(current)) is { } next)
+        var backlog = changes;
+        if (changer is null && record.Intent is null && queue.Find(p =>
+            p.Operation.IsChange && p.Operation.IsSatisfiedBy(current) && !backlog.Blocks(p.Operation)) is { } next)
         {
             var operation = next.Operation;
             var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
@@ -42,12 +44,14 @@ internal static class Proposal
 
             // The attempt is recorded before it is sent: from here on, the write cannot be reported as rejected.
             if (operation.IsWrite) (changer.Attempts ??= []).Add(written);
+            if (operation.Capture is { } capture) changes = changes.Add(capture, current?.Value, written);
             record = operation.Kind == OperationKind.Lock
                 ? record.WithIntent(Place(operation.Intent!, ballot, written))
                 : ConsistentRow.Successor(record, written, voters, operation.IsWrite ? self : null);
             current = ConsistentRow.LiveValueOf(record, expiredBy);
         }
 
+        record = record.With(record.Intent, changes);
         foreach (var pending in queue)
         {
             pending.Result = (pending == changer, pending.Operation.Kind) switch
@@ -66,6 +70,10 @@ internal static class Proposal
     {
         var (before, after) = (ConsistentRow.VersionOf(latest), ConsistentRow.VersionOf(proposed));
         Invariant.Holds(after >= before, "A key's version never decreases.");
+        if (!latest.Changes.IsEmpty)
+            Invariant.Holds(
+                latest.Changes.Clear(queue) is var kept && proposed.Changes.AsSpan().StartsWith(kept.AsSpan()),
+                "A pending change stays until it is cleared.");
         if (latest.Intent is not { } intent) return;
         if (proposed.Intent?.Id == intent.Id) Invariant.Holds(after == before, "A locked key keeps its version.");
         else Invariant.Holds(IsResolved(intent, queue), "An intent stays until it is applied or discarded.");
@@ -77,14 +85,19 @@ internal static class Proposal
 
     // Only the id tells the intent that a commit has listed from one that a delayed request has placed again.
     private static Record Resolve(
-        Record latest, Intent intent, List<PendingOperation> queue, ImmutableArray<Voter> voters)
+        Record latest, Intent intent, List<PendingOperation> queue, ImmutableArray<Voter> voters, Instant now,
+        ref ImmutableArray<CapturedChange> changes)
     {
         foreach (var pending in queue)
         {
             if (pending.Operation is not { Kind: OperationKind.Apply or OperationKind.Discard, Intent: { } target }
                 || target.Attempt != intent.Attempt) continue;
-            if (pending.Operation.Kind == OperationKind.Apply && target.Id == intent.Id && intent.Next is { } next)
-                return ConsistentRow.Successor(latest, next, voters, writer: null);
+            if (pending.Operation.Kind == OperationKind.Apply && target.Id == intent.Id)
+            {
+                changes = changes.Add(intent, latest.Siblings[0].Value, now);
+                if (intent.Next is { } next) return ConsistentRow.Successor(latest, next, voters, writer: null);
+            }
+
             if (target.Id == intent.Id || target.Id == Intent.AnyId) return latest.WithIntent(null);
         }
 
@@ -102,7 +115,8 @@ internal static class Proposal
     // Returns null for an operation that must wait for the next round.
     private static (CallStatus, Record)? ResultOf(ConsistentOperation operation, Record record, Sibling? current)
     {
-        if (operation.Kind is OperationKind.Apply or OperationKind.Discard) return (CallStatus.Done, Record.Empty);
+        if (operation.Kind is OperationKind.Apply or OperationKind.Discard or OperationKind.Clear)
+            return (CallStatus.Done, Record.Empty);
         if (!operation.IsChange) return (CallStatus.Done, record);
         if (record.Intent is { } intent)
         {
@@ -111,7 +125,9 @@ internal static class Proposal
             return (operation.Intent?.Attempt == intent.Attempt ? CallStatus.Done : CallStatus.Locked, header);
         }
 
-        return operation.IsSatisfiedBy(current) ? null : (
+        if (operation.IsSatisfiedBy(current))
+            return record.Changes.Blocks(operation) ? (CallStatus.Backlogged, Record.Empty) : null;
+        return (
             current is null ? CallStatus.FailedOnAbsentKey : CallStatus.FailedOnExistingKey,
             operation.Kind == OperationKind.Swap ? record : Record.Empty);
     }

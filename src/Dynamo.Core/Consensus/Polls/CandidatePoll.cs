@@ -16,7 +16,7 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
 
     /// <summary>Returns whether a poll can serve a query.</summary>
     public static bool Supports(FindRequest request, ClusterView view) =>
-        request is { ReturnsCandidates: true, Pattern: "", Range.Field: IndexedValue.Field }
+        request is { ReturnsCandidates: true, Pattern: "", Range.Field: IndexedValue.Field or LogId.Field }
         && view.SpokenLevel >= TermsGet.Level;
 
     /// <summary>Returns the response that makes the coordinator run the query itself.</summary>

@@ -56,10 +56,10 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         if (group?.KeepsVotes() != true || !Key.TryIn(get.Range.Bucket, place.Name.Span, out var key)) return true;
 
         // Damage ends the role, which the group's state then shows. Any other failure would leave a gap.
-        var sendsRecord = _valueBytes < RangeReadRequest.PageBytes && SenderIn(group.Configuration) == node.Self;
+        var sendsRecord = _valueBytes < RangeReadRequest.PageBytes && get.Range.Field != LogId.Field
+            && SenderIn(group.Configuration) == node.Self;
         if (group.Rows.Read(key, out var isQueued, !sendsRecord) is not { } row) return !group.KeepsVotes();
-        if (row.Record.Siblings is not [{ Value: { } value }]
-            || !IndexRows.Has(value, get.Range.Field, place.Term.Span))
+        if (!HasTerm(row.Record, place.Term.Span))
         {
             RepairOrphan(place, key);
             return true;
@@ -73,6 +73,10 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         if (!record.IsEmpty) _valueBytes += record.EstimatedSize;
         return true;
     }
+
+    private bool HasTerm(Record record, ReadOnlySpan<byte> term) => get.Range.Field == LogId.Field
+        ? !record.IsEmpty && RecordCodec.ExpiryOfTerm(RecordCodec.ToBytes(record), LogId.Field, term) is not null
+        : record.Siblings is [{ Value: { } value }] && IndexRows.Has(value, get.Range.Field, term);
 
     // The store removes an index row whose record lacks the term when a full index scan meets it.
     private void RepairOrphan(IndexPlace place, Key key)

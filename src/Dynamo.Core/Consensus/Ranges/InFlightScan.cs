@@ -41,6 +41,8 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
         }
     }
 
+    public override bool AbortsUncaptured => request.AbortsUncaptured;
+
     protected override void Begin() => ScanBatch(1);
 
     private void ScanBatch(int size)

@@ -45,7 +45,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         for (var i = 0; i < _locks.Length; i++)
         {
             var action = request.Actions[i];
-            var ttl = action.Value is null ? null : action.Ttl ?? Node.View!.PropertiesOf(action.Key.Bucket).Ttl;
+            var ttl = action.Value is null || action.Log is not null ? null
+                : action.Ttl ?? Node.View!.PropertiesOf(action.Key.Bucket).Ttl;
             _locks[i] = new ConsistentOperation(OperationKind.Lock, action.Condition, Ttl: ttl);
             if (Node.Decode(action.Key, action.Context, ref _locks[i]) is not { } error) continue;
             Result = new BadContext($"The context for {action.Key} is invalid. {error.Reason}");
@@ -91,7 +92,10 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     {
         var action = request.Actions[index];
         var next = action.Kind == ActionKind.Check ? null : Unversioned with { Value = action.Value };
-        var intent = new Intent(Intent.AnyId, attempt.Id, _recordKey, attempt.Base.Version, next);
+        var intent = new Intent(Intent.AnyId, attempt.Id, _recordKey, attempt.Base.Version, next)
+        {
+            Capture = action.Log is { } log ? new Capture(log) : null,
+        };
         Call(action.Key, _locks[index] with { Intent = intent }, result =>
         {
             if (result.Status != CallStatus.Locked)
@@ -99,6 +103,7 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
                 if (result.Status == CallStatus.Done) attempt.IntentIds[index] = result.Record.Intent!.Id;
                 else if (result.Status == CallStatus.FailedOnExistingKey) attempt.Reasons[index] = CancelReason.KeyExists;
                 else if (result.Status == CallStatus.FailedOnAbsentKey) attempt.Reasons[index] = CancelReason.KeyAbsent;
+                else if (result.Status == CallStatus.Backlogged) attempt.Reasons[index] = CancelReason.Conflict;
                 done(result.Failure);
                 return;
             }

@@ -68,6 +68,12 @@ internal static class Intents
             // the commit or from that read, whichever came later, since the intent had not been applied.
             var state = intent.StateIn(key, record.Record);
             if (record.Failure is not null) then(record);
+            else if (state == IntentState.Pending && request.AbortsUncaptured && intent.Capture is null)
+                request.Call(intent.RecordKey!, TransactionRecord.Of(record.Record)!.Abort(), abort =>
+                {
+                    if (abort.Failure is not null) then(abort);
+                    else LookUp(request, key, read, intent, then);
+                });
             else if (state == IntentState.Pending) then(read);
             else if (state == IntentState.Committed) then(read with { Record = ConsistentRow.RecordOf(intent.Next!) });
             else ReadAgain(request, key, intent, then);

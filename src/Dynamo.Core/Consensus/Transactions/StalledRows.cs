@@ -35,7 +35,8 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
     public void Track(ConsensusGroup group, Key key, Record record)
     {
         var intent = record.Intent;
-        if (intent is null && !(SortedBucket.IsReserved(key.Bucket) && record.Siblings is [{ IsTombstone: false, ExpiresAt: 0 }]))
+        if (intent is null && !(SortedBucket.IsReserved(key.Bucket) && !LogShard.Owns(key)
+            && record.Siblings is [{ IsTombstone: false, ExpiresAt: 0 }]))
         {
             if (_rows.Count > 0) _rows.Remove(key);
             return;

@@ -7,7 +7,8 @@ internal static class TransactionChecks
     public static Outcome? RejectMalformed(ClientRequest request, NodeSettings settings) => request switch
     {
         GetRequest get => RejectKey(get.Key),
-        ConsistentWriteRequest write => RejectKey(write.Key),
+        ConsistentWriteRequest write => RejectKey(write.Key) ?? RejectCapture(write),
+        LogRequest log => log.Validate(),
         CommitRequest commit => commit.Validate() ?? RejectLargeValue(commit, settings.MaxValueBytes),
         ReadTogetherRequest read => read.Validate(),
         RangeReadRequest range => range.Validate(),
@@ -28,12 +29,26 @@ internal static class TransactionChecks
             return new BadRequest($"{feature} need a bucket type that was created with consistent=true, "
                 + $"and {TypedBucket.TypeOf(bucket)} is not one.");
 
-        // The stored level rules out a downgrade to a release that would misread these rows.
-        return view.FormatLevel >= TransactionLimits.Level ? null : new NotReady(
-            view.Rings?.RequireLevel(
-                TransactionLimits.Level, $"{feature} cannot be used until every member runs a version that supports them")
-                ?.Message ?? $"{feature} need protocol level {TransactionLimits.Level}.");
+        return UsesLog(request) ? RequireLevel(view, LogId.Level, "Change logs")
+            : RequireLevel(view, TransactionLimits.Level, feature);
     }
+
+    // The stored level rules out a downgrade to a release that would misread these rows.
+    private static NotReady? RequireLevel(ClusterView view, int level, string feature) =>
+        view.FormatLevel >= level ? null : new NotReady(view.Rings?.RequireLevel(
+            level, $"{feature} cannot be used until every member runs a version that supports them")?.Message
+            ?? $"{feature} need protocol level {level}.");
+
+    private static bool UsesLog(ClientRequest request) =>
+        request is LogRequest or ConsistentWriteRequest { Capture: not null }
+        || (request is CommitRequest commit && commit.Actions.Any(static action => action.Log is not null));
+
+    private static Outcome? RejectCapture(ConsistentWriteRequest write) => write.Capture is not { } capture ? null
+        : !write.Key.IsSorted || write.Options.Ttl is not null
+            ? new BadRequest("Only a sorted key without a time to live can be recorded in a change log.")
+        : capture.Steps.Length > Capture.MaxSteps || capture.Bytes + write.Value?.Body.Length > Capture.MaxBytes
+            ? new TooLarge($"A write that is recorded in a change log has at most {Capture.MaxBytes} bytes.")
+        : null;
 
     private static BadRequest? RejectKey(Key key) => key.ValidateSorted() is { } error ? new BadRequest(error.Message) : null;
 

@@ -177,6 +177,8 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public VoterAvailability Voters => field ??= new VoterAvailability(this);
 
+    public Publishers Publishers => field ??= new Publishers(this);
+
     public ContendedKeys Contended { get; } = new();
 
     /// <summary>The latest cluster view. No request starts while it is null.</summary>

@@ -82,6 +82,9 @@ internal enum CallStatus
 
     /// <summary>An interim response: the voter's rounds are slow, and its result follows. Needs level 7.</summary>
     Queued,
+
+    /// <summary>The key has too many pending changes for another captured write. Nothing was changed.</summary>
+    Backlogged,
 }
 
 /// <summary>Phase 1 for a key. A record is returned only if its ballot exceeds <paramref name="Known"/>.</summary>

@@ -19,6 +19,9 @@ internal sealed record ConsistentOperation(
     /// <summary>The intent to place, apply or discard.</summary>
     public Intent? Intent { get; init; }
 
+    /// <summary>The change log in which to record a write, or whose changes to clear. A lock's is in its intent.</summary>
+    public Capture? Capture { get; init; }
+
     /// <summary>The range to read.</summary>
     public SortRange? Range { get; init; }
 
@@ -36,6 +39,9 @@ internal sealed record ConsistentOperation(
 
     /// <summary>Whether the operation serves a transaction or a range read, and so needs protocol level 7.</summary>
     public bool IsTransactional => Kind > OperationKind.Write;
+
+    /// <summary>The protocol level that the operation needs.</summary>
+    public int Level => (Capture ?? Intent?.Capture) is not null ? LogId.Level : IsTransactional ? 7 : 6;
 
     /// <summary>Returns the operation that applies or discards an intent.</summary>
     public static ConsistentOperation Resolve(Intent intent, bool isCommitted) =>
@@ -74,11 +80,14 @@ internal enum OperationKind
     /// <summary>Removes an intent, if it is still there.</summary>
     Discard,
 
-    /// <summary>A compare-and-set of a transaction record, which returns the record whether it succeeds or not.</summary>
+    /// <summary>A compare-and-set of a reserved key, which returns the record whether it succeeds or not.</summary>
     Swap,
 
     /// <summary>A read of the rows in a range of the key's partition key.</summary>
     Range,
+
+    /// <summary>Removes a log's pending changes up to a version. It keeps the key's version, and ignores locks.</summary>
+    Clear,
 }
 
 /// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>

@@ -35,8 +35,8 @@ internal static class RedoPolicy
         var saved = SavedBytesPerRow - record.BodyBytes;
         if (saved >= 0) return saved;
 
-        // A locked row is about to be replaced, so it normally never reaches the database.
-        if (record.Intent is not null) return SavedBytesPerRow;
+        // Such a row is about to be replaced, so it normally never reaches the database.
+        if (record.Intent is not null || !record.Changes.IsEmpty) return SavedBytesPerRow;
 
         // Each index term is a row of its own.
         var terms = record.Siblings is [{ Value: { } value }] ? IndexedValue.TermsOf(value).Count : 0;

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The rules by which a <see cref="Proposal"/> adds and clears a key's pending changes.</summary>
+internal static class ChangeCapture
+{
+    /// <summary>The number of pending changes, and their size, at which captured writes and locks must wait.</summary>
+    public const int MaxPending = 64, MaxPendingBytes = 1 << 20;
+
+    /// <summary>Returns whether a key has no room for the changes of an operation.</summary>
+    public static bool Blocks(this ImmutableArray<CapturedChange> pending, ConsistentOperation operation) =>
+        !pending.IsEmpty && (operation.Capture ?? operation.Intent?.Capture) is not null
+        && (pending.Length >= MaxPending || pending.Sum(static change => change.Bytes) >= MaxPendingBytes);
+
+    /// <summary>Removes the changes that the queued operations report as published.</summary>
+    public static ImmutableArray<CapturedChange> Clear(
+        this ImmutableArray<CapturedChange> pending, List<PendingOperation> queue) => pending.IsEmpty ? pending
+        : pending.RemoveAll(change => queue.Exists(queued => queued.Operation is { Kind: OperationKind.Clear } clear
+            && clear.Capture!.Log == change.Log && clear.Version >= change.Version));
+
+    /// <summary>Adds the changes of a write. A step that leaves the image as it is has none.</summary>
+    public static ImmutableArray<CapturedChange> Add(
+        this ImmutableArray<CapturedChange> pending, Capture capture, Value? old, Sibling written)
+    {
+        var change = new CapturedChange(capture.Log, (long)written.Dot.Counter, written.Timestamp, null, capture.Note)
+        {
+            IsExpiry = capture.IsExpiry,
+        };
+        if (capture.Note is not null) return pending.Add(change);
+
+        var before = CapturedChange.ImageOf(old);
+        foreach (var step in capture.Steps.Add(written.Value))
+        {
+            var after = CapturedChange.ImageOf(step);
+            if (!Equals(before, after)) pending = pending.Add(change with { Old = before, New = after });
+            before = after;
+        }
+
+        return pending;
+    }
+
+    /// <summary>Adds the change of a committed intent, even if it writes nothing: a restore needs what it has read.</summary>
+    public static ImmutableArray<CapturedChange> Add(
+        this ImmutableArray<CapturedChange> pending, Intent intent, Value? old, Instant now)
+    {
+        if (intent.Capture is not { } capture) return pending;
+        var change = intent.Next is { } next && ImmutableArray<CapturedChange>.Empty.Add(capture, old, next) is [var only]
+            ? only
+            : new CapturedChange(capture.Log, Intent.VersionOf(intent.Id), now.Microseconds, null, null);
+        return pending.Add(change with { Attempt = intent.Attempt });
+    }
+
+    /// <summary>Returns the request to publish a record's changes for a log, or null if it has none.</summary>
+    public static PublishChanges? Announce(Key key, Record record, LogId log)
+    {
+        var (count, version, bytes) = (0, 0L, 0L);
+        foreach (var change in record.Changes)
+            if (change.Log == log) (count, version, bytes) = (count + 1, change.Version, bytes + change.Bytes);
+        var isUrgent = count >= MaxPending / 8 || bytes >= MaxPendingBytes / 8;
+        return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent);
+    }
+}

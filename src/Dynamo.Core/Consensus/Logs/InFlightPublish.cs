@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>Moves the pending changes of some keys to the next page of their shard. It has no client.</summary>
+/// <remarks>
+/// <code>
+///   Waiting --> learn the head --> Reading the keys --> Appending: create the page, swap the head --> clear the keys
+/// </code>
+/// A published change is listed in the head, or was cleared before that head was written. The keys are read after the
+/// head, so each of their other changes is in no earlier page. See docs/design/change-log.md.
+/// </remarks>
+internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origin, ShardPublisher publisher)
+    : InFlightCalls(node, origin, "publish", timeout: null)
+{
+    private readonly List<(Announced Key, ImmutableArray<CapturedChange> Changes)> _read = [];
+    private List<Announced> _keys = [];
+    private Dictionary<Key, long> _published = [];
+    private LogHead _head = null!;
+    private State _state;
+    private int _reading;
+
+    private enum State
+    {
+        Waiting,
+        Reading,
+
+        /// <summary>Some reads are slow, so the page begins as soon as it has any change.</summary>
+        Overdue,
+
+        Appending,
+
+        /// <summary>Only clears remain, and the next page may begin.</summary>
+        Ended,
+    }
+
+    public override bool IsReadOnly => false;
+
+    protected override bool IsIdle => _state == State.Ended && base.IsIdle;
+
+    private LogShard Shard => publisher.Shard;
+
+    /// <summary>Shortens the wait if the page has become full or urgent.</summary>
+    public void OnQueued()
+    {
+        if (_state == State.Waiting) WakeAt(publisher.ReadyAt, LearnHead);
+    }
+
+    protected override void Begin()
+    {
+        if (Now < publisher.ReadyAt) OnQueued();
+        else LearnHead();
+    }
+
+    private void LearnHead()
+    {
+        _state = State.Reading;
+        if (publisher.Head is { } known) ReadKeys(known);
+        else CallToCleanUp(Shard.HeadKey(), ConsistentOperation.Read, result =>
+        {
+            if (result.Failure is not null) Fail();
+            else ReadKeys(LogHead.Of(Shard, result.Record));
+        });
+    }
+
+    private void ReadKeys(LogHead head)
+    {
+        Adopt(_head = head);
+        _keys = publisher.TakeKeys(Now);
+        _reading = _keys.Count;
+        WakeAt(Now + Node.Settings.ReplicaTimeout, () =>
+        {
+            if (_state == State.Reading) _state = State.Overdue;
+            AppendIfReady();
+        });
+        foreach (var key in _keys) CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
+    }
+
+    // A key that cannot be read is left to its voters, which announce it again.
+    private void OnRead(Announced key, CallResult read)
+    {
+        _reading--;
+        var changes = read.Record.Changes.RemoveAll(change => change.Log != Shard.Log);
+        if (_state > State.Overdue)
+        {
+            if (!changes.IsEmpty) Requeue(key);
+            return;
+        }
+
+        // Later changes wait for their own announcement, which keeps the shard close to the order of the writes.
+        var published = _head.IsDeleted ? key.Changes.Version : _published.GetValueOrDefault(key.Key);
+        var unpublished = changes.RemoveAll(change => change.Version <= published || change.Version > key.Changes.Version);
+        if (!unpublished.IsEmpty) _read.Add((key, unpublished));
+        else if (changes is [var first, ..] && first.Version <= published) Clear(key.Key, published, key.From);
+        AppendIfReady();
+    }
+
+    private void AppendIfReady()
+    {
+        if (_state > State.Overdue || (_reading > 0 && (_state == State.Reading || _read.Count == 0))) return;
+        _state = State.Appending;
+        if (_read.Count == 0)
+        {
+            End();
+            return;
+        }
+
+        var page = ComposePage();
+        var create = new ConsistentOperation(
+            OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = page.Encode() });
+        CallToCleanUp(Shard.PageKey(_head.End.Page), create, OnPageStored);
+    }
+
+    private LogPage ComposePage()
+    {
+        var (entries, bytes) = (new List<(long Time, LogEntry Entry)>(), 0L);
+        foreach (var (key, changes) in _read)
+        {
+            var size = changes.Sum(static change => change.Bytes);
+            if (entries.Count > 0 && (entries.Count + changes.Length > LogPage.MaxEntries || bytes + size > LogPage.MaxBytes))
+                continue;
+            bytes += size;
+
+            // Clocks differ, so a key's times are made monotonic before the stable sort.
+            var (name, time) = (key.Key.Name.ToArray(), 0L);
+            foreach (var change in changes) entries.Add((time = Math.Max(time, change.Time), new LogEntry(name, change)));
+        }
+
+        return new LogPage(
+            Node.View!.Clock.IsTrusted ? Now.Microseconds : 0,
+            [.. entries.OrderBy(static entry => entry.Time).Select(static entry => entry.Entry)]);
+    }
+
+    // The stored page may be another publisher's, which was built on the same end and is just as valid.
+    private void OnPageStored(CallResult result)
+    {
+        if (result.Record.Siblings is not [{ Value.Body: var stored }] || LogPage.Decode(stored) is not { } page)
+        {
+            Fail();
+            return;
+        }
+
+        var uncleared = new Dictionary<Key, long>();
+        foreach (var (key, version) in _head.Uncleared)
+            if (!publisher.IsCleared(key, version)) uncleared[key] = version;
+        foreach (var entry in page.Entries) uncleared[entry.KeyIn(Shard.Bucket)] = entry.Change.Version;
+        var next = _head with
+        {
+            End = new LogOffset(_head.End.Page + 1, _head.End.Bytes + stored.Length),
+            Uncleared = [.. uncleared.Select(static entry => (entry.Key, entry.Value))],
+        };
+        CallToCleanUp(Shard.HeadKey(), next.Swap(), OnHeadSwapped);
+    }
+
+    // Whether or not the swap has succeeded, the current head tells which changes are published.
+    private void OnHeadSwapped(CallResult result)
+    {
+        if (result.Failure is not null)
+        {
+            Fail();
+            return;
+        }
+
+        var head = LogHead.Of(Shard, result.Record);
+        Adopt(head);
+
+        // After a long pause, this publisher may have recreated a page that was trimmed.
+        if (head.IsDeleted || head.Start.Page > _head.End.Page)
+            CallToCleanUp(Shard.PageKey(_head.End.Page), new ConsistentOperation(OperationKind.Swap), static _ => { });
+
+        var announcers = _keys.ToDictionary(static key => key.Key, static key => key.From);
+        foreach (var (key, version) in head.Uncleared) Clear(key, version, announcers.GetValueOrDefault(key));
+        End();
+    }
+
+    private void Adopt(LogHead head)
+    {
+        publisher.Head = head;
+        _published = head.Uncleared.ToDictionary(static entry => entry.Key, static entry => entry.Version);
+        publisher.ForgetClears(_published);
+    }
+
+    // The announcer has proposed the key's last round, so it needs no prepare.
+    private void Clear(Key key, long version, NodeId announcer)
+    {
+        if (!publisher.TryStartClear(key, version)) return;
+        var clear = new ConsistentOperation(OperationKind.Clear, Version: version) { Capture = new Capture(Shard.Log) };
+        CallAt(announcer, key, clear, result =>
+        {
+            publisher.OnClearEnded(key, version, isDone: result.Failure is null);
+            Node.Publishers.Resume(publisher);
+        });
+    }
+
+    private void Requeue(Announced key)
+    {
+        publisher.Enqueue(key);
+        Node.Publishers.Resume(publisher);
+    }
+
+    private void Fail()
+    {
+        publisher.BackOff(Now + Node.Settings.ReplicaTimeout);
+        End();
+    }
+
+    private void End()
+    {
+        _state = State.Ended;
+        publisher.Current = null;
+        foreach (var (key, changes) in _read)
+            if (_published.GetValueOrDefault(key.Key) < changes[^1].Version) publisher.Enqueue(key);
+        Node.Publishers.Resume(publisher);
+    }
+}

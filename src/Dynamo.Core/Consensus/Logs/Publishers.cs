@@ -1,0 +1,61 @@
+namespace Dynamo.Core;
+
+/// <summary>A coordinator's background work on change logs, which has no client and bypasses admission control.</summary>
+internal sealed class Publishers(CoordinatingNode node)
+{
+    private const int MaxRemembered = 16_384;
+
+    private readonly Dictionary<LogShard, ShardPublisher> _shards = [];
+    private readonly Dictionary<(string Bucket, LogId Log), Instant> _drainedAt = [];
+    private readonly Queue<Func<RequestOrigin, InFlightCalls?>> _due = [];
+
+    /// <summary>Queues a key. Returns the shard's request in flight, whose deadline may have changed, or null.</summary>
+    public InFlightPublish? OnAnnounced(NodeId from, PublishChanges changes)
+    {
+        var shard = LogShard.Of(changes.Key, changes.Log);
+        if (!_shards.TryGetValue(shard, out var publisher))
+        {
+            if (_shards.Count >= MaxRemembered)
+                foreach (var (other, state) in _shards)
+                    if (state.IsIdle) _shards.Remove(other);
+            _shards.Add(shard, publisher = new ShardPublisher(shard));
+        }
+
+        publisher.Enqueue(new Announced(changes, from));
+        publisher.Current?.OnQueued();
+        Resume(publisher);
+        return publisher.Current;
+    }
+
+    /// <summary>Starts a shard's next page if it has work and no page is in flight.</summary>
+    public void Resume(ShardPublisher publisher)
+    {
+        if (publisher is not { Current: null, HasWork: true }) return;
+        _due.Enqueue(origin => publisher is { Current: null, HasWork: true }
+            ? publisher.Current = new InFlightPublish(node, origin, publisher)
+            : null);
+    }
+
+    /// <summary>Drains a log whose reader has reached the end, unless that was done recently.</summary>
+    /// <remarks>A change is left unannounced if all voters that had accepted it have restarted.</remarks>
+    public void OnReaderIdle(LogRequest read, Instant now)
+    {
+        var log = (read.Bucket, read.Log);
+        if (_drainedAt.TryGetValue(log, out var last) && now - last < node.Settings.RequestTimeout / 2) return;
+        if (_drainedAt.Count >= MaxRemembered) _drainedAt.Clear();
+        _drainedAt[log] = now;
+        _due.Enqueue(origin => new InFlightLogExtent(node, origin, new(read.Bucket, read.Log, Drains: true))
+        {
+            IsBackground = true,
+        });
+    }
+
+    /// <summary>Attempts to take the factory of a request that should start now. It may return null.</summary>
+    public bool TryTakeDue(out Func<RequestOrigin, InFlightCalls?> create) => _due.TryDequeue(out create!);
+
+    public void Clear()
+    {
+        _shards.Clear();
+        _due.Clear();
+    }
+}

@@ -1,0 +1,101 @@
+namespace Dynamo.Core;
+
+/// <summary>The state that a node keeps between the pages that it publishes for one shard.</summary>
+/// <remarks>Nothing here is needed for safety, so several nodes may publish a shard at once.</remarks>
+internal sealed class ShardPublisher(LogShard shard)
+{
+    /// <summary>The least time between pages that are neither full nor urgent. Each costs three Paxos phases.</summary>
+    public static readonly TimeSpan PageInterval = TimeSpan.FromMilliseconds(50);
+
+    private const int MaxKeysPerPage = 128, MaxQueuedKeys = 100_000, MaxClearsInFlight = 4 * MaxKeysPerPage;
+
+    private readonly Queue<Key> _order = [];
+    private readonly Dictionary<Key, Announced> _queued = [];
+
+    // The versions up to which keys are being cleared, or have been.
+    private readonly Dictionary<Key, (long Version, bool IsDone)> _clears = [];
+    private int _clearsInFlight;
+    private bool _isUrgent;
+    private Instant _nextPageAt, _retryAt;
+
+    public LogShard Shard => shard;
+
+    /// <summary>The latest known head, or null if it must be read.</summary>
+    public LogHead? Head { get; set; }
+
+    /// <summary>The request that is publishing a page, or waiting to, or null.</summary>
+    public InFlightPublish? Current { get; set; }
+
+    public bool HasWork => _queued.Count > 0 && _clearsInFlight < MaxClearsInFlight;
+
+    public bool IsIdle => Current is null && _queued.Count == 0 && _clearsInFlight == 0;
+
+    /// <summary>The time at which the next page may begin.</summary>
+    public Instant ReadyAt => _isUrgent || _queued.Count >= MaxKeysPerPage || _retryAt > _nextPageAt ? _retryAt : _nextPageAt;
+
+    /// <summary>Queues a key. One that does not fit is announced again by its voters.</summary>
+    public void Enqueue(Announced key)
+    {
+        _isUrgent |= key.Changes.IsUrgent;
+        if (!_queued.TryGetValue(key.Key, out var known))
+        {
+            if (_queued.Count == MaxQueuedKeys) return;
+            _order.Enqueue(key.Key);
+        }
+
+        if (known is null || key.Changes.Version >= known.Changes.Version) _queued[key.Key] = key;
+    }
+
+    /// <summary>Removes and returns the keys for the next page.</summary>
+    public List<Announced> TakeKeys(Instant now)
+    {
+        var (keys, bytes) = (new List<Announced>(), 0L);
+        while (keys.Count < MaxKeysPerPage && bytes < LogPage.MaxBytes && _order.TryDequeue(out var next))
+        {
+            _queued.Remove(next, out var key);
+            keys.Add(key!);
+            bytes += key!.Changes.Bytes;
+        }
+
+        _isUrgent = _queued.Count > 0;
+        _nextPageAt = now + PageInterval;
+        return keys;
+    }
+
+    /// <summary>Forgets the head after a failure, and delays the next attempt.</summary>
+    public void BackOff(Instant until) => (Head, _retryAt) = (null, until);
+
+    /// <summary>Returns whether a key's record is known to have no change up to a version.</summary>
+    public bool IsCleared(Key key, long version) =>
+        _clears.TryGetValue(key, out var clear) && clear.IsDone && clear.Version >= version;
+
+    /// <summary>Notes the start of a clear. Returns false if it is needless.</summary>
+    public bool TryStartClear(Key key, long version)
+    {
+        if (_clears.TryGetValue(key, out var clear) && clear.Version >= version) return false;
+        _clears[key] = (version, IsDone: false);
+        _clearsInFlight++;
+        return true;
+    }
+
+    public void OnClearEnded(Key key, long version, bool isDone)
+    {
+        _clearsInFlight--;
+        if (_clears.GetValueOrDefault(key).Version != version) return;
+        if (isDone) _clears[key] = (version, IsDone: true);
+        else _clears.Remove(key);
+    }
+
+    /// <summary>Forgets the finished clears of the keys that a head no longer lists.</summary>
+    public void ForgetClears(Dictionary<Key, long> listed)
+    {
+        foreach (var (key, clear) in _clears)
+            if (clear.IsDone && !listed.ContainsKey(key)) _clears.Remove(key);
+    }
+}
+
+/// <summary>A key whose changes await publishing, and the node that has announced them.</summary>
+internal sealed record Announced(PublishChanges Changes, NodeId From)
+{
+    public Key Key => Changes.Key;
+}
