@@ -29,6 +29,7 @@ internal sealed class CopyCommand
           dynamo copy --from http://old:8098 --to http://new:8098 --bucket carts --rate 500
           dynamo copy --from dynamodb+https://dynamodb.eu-west-1.amazonaws.com --table orders
           dynamo copy --from /var/backups/shop --bucket carts    from a backup of all nodes
+          dynamo copy --from /var/backups/shop --table orders --as orders-restored
           dynamo copy --from http://old:8098 --dry-run           count the keys
           dynamo copy --from http://old:8098 --deletes           the last run, after writes have stopped
           dynamo copy --from http://old:8098 --verify            compare the source with the target
@@ -43,8 +44,8 @@ internal sealed class CopyCommand
 
     private const int DefaultParallel = 16;
 
-    // Longer than a node takes to restart.
-    private static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1));
+    /// <summary>The retries of transient failures, which last longer than a node takes to restart.</summary>
+    public static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1));
 
     private readonly Option<string> _from = new("--from")
     {
@@ -76,6 +77,8 @@ internal sealed class CopyCommand
     private readonly Option<string[]> _tables = Valued<string[]>(
         "--table", "TABLE", "Copy this table. Repeatable. Default: all tables, unless --type or --bucket is given.");
 
+    private readonly Option<string?> _as = TableOptions.Name("--as", "Give the only --table this name in the target.");
+
     private readonly Option<string?> _region = Valued<string?>(
         "--from-region", "REGION",
         "Sign requests to DynamoDB for this region. Default: from the URL, then AWS_REGION.");
@@ -85,7 +88,7 @@ internal sealed class CopyCommand
 
     private readonly Option<int?> _parallel =
         Valued<int?>("--parallel", "COUNT",
-            $"Send at most this many concurrent requests to Riak. Default: {DefaultParallel}.");
+            $"Send at most this many concurrent requests to Riak or DynamoDB. Default: {DefaultParallel}.");
 
     private readonly Option<string?> _sourceId = Valued<string?>(
         "--source-id", "NAME",
@@ -119,7 +122,7 @@ internal sealed class CopyCommand
         var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
-            _keyFile, _tables, _region, _undelete,
+            _keyFile, _tables, _as, _region, _undelete,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -128,6 +131,9 @@ internal sealed class CopyCommand
             if (result.GetValue(_parallel) is < 1 or > 1000) result.AddError("--parallel must be 1 to 1000.");
             if (result.GetValue(_tables)?.Any(static name => name.Length is < 3 or > 255) == true)
                 result.AddError("--table must be a table's name, of 3 to 255 characters.");
+            if (result.GetValue(_as) is not null && (result.GetValue(_tables) is not [_]
+                || result.GetValue(_types) is [_, ..] || result.GetValue(_buckets) is [_, ..]))
+                result.AddError("--as needs exactly one --table, and no --type or --bucket.");
             if (result.GetResult(_notes)?.Tokens is [var notes] && Files.Trim(notes.Value).Length == 0)
                 result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
@@ -145,6 +151,7 @@ internal sealed class CopyCommand
             Types = parse.GetValue(_types) ?? [],
             Buckets = parse.GetValue(_buckets) ?? [],
             Tables = parse.GetValue(_tables) ?? [],
+            Renaming = parse.GetValue(_as) is { } name && name != parse.GetValue(_tables)![0] ? new(name) : null,
             Deletes = parse.GetValue(_deletes),
             IsDryRun = parse.GetValue(_dryRun),
             Rate = parse.GetValue(_rate),
@@ -171,7 +178,7 @@ internal sealed class CopyCommand
         else Reject(parse, "applies only to Riak", _sourceId);
         if (source is not BackupSource) Reject(parse, "applies only to backups", _undelete);
         using var target = await OpenTarget(parse, cancel);
-        var options = selection with { IsOwnBackup = IsOwnBackup(source, target.Reader) };
+        var options = WithOwnBackup(selection, source, target.Reader);
         report.Print($"From {source.Name} to {target.Reader.Name}.");
         foreach (var remark in source.Remarks(options)) report.Print(remark);
         if (parse.GetValue(_verify))
@@ -180,7 +187,8 @@ internal sealed class CopyCommand
             return;
         }
 
-        if (options.IsOwnBackup) report.Print("These are the cluster's own backups: keys deleted since are restored.");
+        if (options is { IsOwnBackup: true, Renaming: null })
+            report.Print("These are the cluster's own backups: keys deleted since are restored.");
         await Copy(parse, options, report, async (notes, path) =>
         {
             var validator = new CheckpointValidator(notes, path, source, target, report);
@@ -198,7 +206,8 @@ internal sealed class CopyCommand
     {
         Reject(parse, "does not apply to DynamoDB", _types, _buckets, _sourceId, _undelete);
         using var source = new DynamoDbSource(
-            endpoint, endpoint.CreateClient(_sourceAccess.Read(parse), _session.Terminal), Retry);
+            endpoint, endpoint.CreateClient(_sourceAccess.Read(parse), _session.Terminal),
+            parse.GetValue(_parallel) ?? DefaultParallel, Retry);
         using var target = await OpenTarget(parse, cancel);
         report.Print($"From {source.Name} to {target.Reader.Name}.");
         if (parse.GetValue(_verify))
@@ -247,6 +256,17 @@ internal sealed class CopyCommand
         if (Array.Find(options, option => parse.GetResult(option) is { Implicit: false }) is { } given)
             throw new CommandFailure(ExitCode.Usage, $"{given.Name} {reason}. Omit it.");
     }
+
+    private static CopyOptions WithOwnBackup(CopyOptions options, ICopySource source, DynamoSource target) =>
+        (options.Renaming, source) switch
+        {
+            (null, _) => options with { IsOwnBackup = IsOwnBackup(source, target) },
+
+            // Such a run keeps no checkpoint, so the table's id must keep it from mixing the items of two backups.
+            ({ } renaming, BackupSource backups) when IsOwnBackup(source, target) =>
+                options with { IsOwnBackup = true, Renaming = renaming with { State = $"{backups.TakenAt.Ticks}" } },
+            _ => options,
+        };
 
     // A rebuilt cluster has the id of the original. Where store ids are unavailable, the cluster id has to decide.
     private static bool IsOwnBackup(ICopySource source, DynamoSource target)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Cli.Copy.Tables;
 using Dynamo.Core;
 
 namespace Dynamo.Cli.Copy;
@@ -14,6 +15,9 @@ internal sealed record CopyOptions
 
     /// <summary>The tables; empty for all.</summary>
     public IReadOnlyList<string> Tables { get; init; } = [];
+
+    /// <summary>The name that the only table gets in the target; null if it keeps its own.</summary>
+    public TableRenaming? Renaming { get; init; }
 
     /// <summary>Whether any bucket is selected. Naming only tables excludes them.</summary>
     public bool IncludesBuckets => Tables.Count == 0 || Types.Count + Buckets.Count > 0;

@@ -17,6 +17,12 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
     private CopyTally? _current;
     private bool _hasProgressLine;
 
+    /// <summary>The word for what is counted.</summary>
+    public string Noun { get; init; } = "key";
+
+    /// <summary>The word for what was written and read back.</summary>
+    public string Verb { get; init; } = "copied";
+
     /// <summary>The number of errors and differences reported so far.</summary>
     public long Failures { get; private set; }
 
@@ -28,7 +34,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
 
     /// <summary>Formats a list of unsupported properties.</summary>
     public static string FormatUnsupported(IEnumerable<string> properties) =>
-        $"skipped as unsupported: {string.Join(", ", properties)}";
+        $"skipped as unsupported: {TerminalText.Escape(string.Join(", ", properties))}";
 
     /// <summary>Prints a line, unless the output is JSON.</summary>
     public void Print(string line)
@@ -52,6 +58,16 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         }
     }
 
+    /// <summary>Prints a line on standard error, without making the command fail.</summary>
+    public void Warn(string line)
+    {
+        lock (_lock)
+        {
+            ClearProgress();
+            terminal.Error.WriteLine(line);
+        }
+    }
+
     /// <summary>Reports a key that was not copied.</summary>
     public void Reject(string key, string reason) => Fail(key, $"not copied. {reason}");
 
@@ -68,8 +84,8 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         {
             if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
             _refreshed = Stopwatch.GetTimestamp();
-            var line = $"{Name(tally)}: {Count(tally.Keys, "key")} so far"
-                + (tally.IsVerification ? "" : $", {Number(tally.Brought)} copied");
+            var line = $"{Name(tally)}: {Count(tally.Keys, Noun)} so far"
+                + (tally.IsVerification ? "" : $", {Number(tally.Brought)} {Verb}");
             _hasProgressLine = terminal.IsInteractive;
             if (_hasProgressLine) terminal.Text.Write($"\r{line}\e[K");
             else terminal.Error.WriteLine(line);
@@ -113,10 +129,10 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
 
     private IEnumerable<string> Describe(CopyTally tally)
     {
-        if (isDryRun) yield return Count(tally.Keys, "key");
+        if (isDryRun) yield return Count(tally.Keys, Noun);
         else if (tally.Keys > 0 || tally.Deleted > 0)
         {
-            yield return $"{Count(tally.Keys, "key")}, {Number(tally.Brought)} copied, "
+            yield return $"{Count(tally.Keys, Noun)}, {Number(tally.Brought)} {Verb}, "
                 + $"{Number(tally.Unchanged)} unchanged";
         }
 
@@ -125,7 +141,7 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         if (tally.Vanished > 0) yield return $"{Number(tally.Vanished)} deleted or expired in the source";
         if (tally.NotTaken > 0)
         {
-            yield return $"{Number(tally.NotTaken)} not copied"
+            yield return $"{Number(tally.NotTaken)} not {Verb}"
                 + (tally.Hidden > 0 ? $" ({Number(tally.Hidden)} deleted in the target)" : "");
         }
 

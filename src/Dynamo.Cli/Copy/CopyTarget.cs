@@ -6,20 +6,32 @@ using Dynamo.Http;
 
 namespace Dynamo.Cli.Copy;
 
+/// <summary>A write of a batch that did not succeed.</summary>
+/// <param name="Index">Its index in the batch.</param>
+/// <param name="Message">The reason.</param>
+/// <param name="IsTransient">Whether a retry may succeed.</param>
+internal sealed record RejectedWrite(int Index, string Message, bool IsTransient);
+
 /// <summary>The cluster that a copy writes to.</summary>
 internal sealed class CopyTarget : IDisposable
 {
     private const string MergePath = "/admin/versions/merge", ReplacePath = "/admin/versions/replace";
 
+    private const string Changed = "It changed in the target meanwhile, and was not overwritten.";
+
     private readonly NodeClient _node;
     private readonly TransientRetry _retry;
     private readonly Dictionary<string, CopyType> _types;
+    private bool? _takesItemBatches;
 
     private CopyTarget(NodeClient node, TransientRetry retry, DynamoSource reader, IEnumerable<CopyType> types) =>
         (_node, _retry, Reader, _types) = (node, retry, reader, types.ToDictionary(static t => t.Name));
 
     /// <summary>Read access to the cluster, including the tombstones of deleted keys.</summary>
     public DynamoSource Reader { get; }
+
+    /// <summary>The retry policy for transient failures.</summary>
+    public TransientRetry Retry => _retry;
 
     /// <summary>The bucket types by name, including the default type and inactive ones.</summary>
     public IReadOnlyDictionary<string, CopyType> Types => _types;
@@ -112,11 +124,36 @@ internal sealed class CopyTarget : IDisposable
         {
             return failure.ExitCode switch
             {
-                ExitCode.ConditionFailed => "It changed in the target during the copy, and was not overwritten.",
+                ExitCode.ConditionFailed => Changed,
                 ExitCode.OutcomeUnknown => "The outcome of its write is unknown. Run the copy again.",
                 _ => failure.Message,
             };
         }
+    }
+
+    /// <summary>Returns whether the node takes an <see cref="ItemBatch"/>, as it does from version 0.6.0.</summary>
+    public async ValueTask<bool> TakesItemBatches(CancellationToken cancel)
+    {
+        var empty = new ItemBatch(TableType.CatalogKey("any"), 0, Log: null, []);
+        try
+        {
+            return _takesItemBatches ??= await _retry.Try(token => Replace(empty, token), cancel) is not null;
+        }
+        catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
+        {
+            return _takesItemBatches ??= false;
+        }
+    }
+
+    /// <summary>Sends a batch once, and returns its rejected writes; null if the definition has changed.</summary>
+    /// <exception cref="CommandFailure">The request has failed, and some writes may have taken effect.</exception>
+    public async Task<List<RejectedWrite>?> Replace(ItemBatch batch, CancellationToken cancel)
+    {
+        var body = VersionsWireFormat.EncodeItemBatch(batch);
+        var response = await _node.Post($"{ReplacePath}?items=true", VersionsWireFormat.ContentType, body, cancel);
+        return JsonNode.Parse(response)!["refused"]?.AsArray().Select(static write => new RejectedWrite(
+            (int)write!["index"]!, (bool)write["changed"]! ? Changed : (string)write["why"]!, (bool)write["again"]!))
+            .ToList();
     }
 
     /// <summary>Makes all later versions of a consistent type exceed a number. Returns the error, or null.</summary>

@@ -15,6 +15,12 @@ internal static class VersionReplacement
     public static async Task Run(HttpRequestContext ctx)
     {
         if (await VersionsEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
+        if (ctx.Target.Query("items") == "true")
+        {
+            await ItemReplacement.Run(ctx, body).ConfigureAwait(false);
+            return;
+        }
+
         var error = VersionsWireFormat.DecodeMergeRequest(body, out var records);
         var outcome = error is null && records is [(var key, { Siblings: [var sibling] })]
             && ulong.TryParse(ctx.Target.Query("version"), CultureInfo.InvariantCulture, out var expected)

@@ -10,6 +10,7 @@ namespace Dynamo.Http;
 ///                                                                            2 = read failed, message
 ///                                                                            3 = deleted, 0, record (?tombstones=true)
 ///   merge:     1, count, (key, record)*
+///   items:     1, count, key and version of the definition, shards (0 = no log), log id, (key, version, record)*
 /// </code>
 /// Numbers, strings and records are encoded as in <see cref="RecordCodec"/>.
 /// </remarks>
@@ -46,6 +47,43 @@ internal static class VersionsWireFormat
         }
 
         return to.ToArray();
+    }
+
+    public static byte[] EncodeItemBatch(ItemBatch batch)
+    {
+        var to = Begin(batch.Writes.Count);
+        Write(to, batch.Definition);
+        to.Fixed64(batch.DefinitionVersion);
+        to.Count(batch.Log?.Shards ?? 0);
+        to.Fixed64(batch.Log?.Value ?? 0);
+        foreach (var (key, version, value) in batch.Writes)
+        {
+            Write(to, key);
+            to.Fixed64(version);
+            to.Bytes(RecordCodec.ToBytes(ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(1), 1, value))));
+        }
+
+        return to.ToArray();
+    }
+
+    public static DynamoError? DecodeItemBatch(ReadOnlySpan<byte> body, out ItemBatch batch)
+    {
+        var from = new WireReader(body);
+        var count = ReadCount(ref from);
+        var (definition, version) = (ReadKey(ref from), from.Fixed64());
+        var log = new LogId(Shards: from.Count(LogId.MaxShards), Value: from.Fixed64());
+        var writes = new List<ItemBatchWrite>();
+        for (; count > 0 && !from.Failed; count--)
+        {
+            var (key, expected) = (ReadKey(ref from), from.Fixed64());
+            if (RecordCodec.TryRead(from.Bytes(MaxBytes).ToArray(), out var record) && record.Siblings is [var sibling])
+                writes.Add(new ItemBatchWrite(key, expected, sibling.Value));
+            else if (!from.Failed) from.Fail($"The value of {key} cannot be read.");
+        }
+
+        from.End();
+        batch = new ItemBatch(definition, version, log.Shards == 0 ? null : log, writes);
+        return from.Error is { } message ? DynamoError.Invalid(message) : null;
     }
 
     public static DynamoError? DecodeReadRequest(ReadOnlySpan<byte> body, out List<(Key Key, ulong Known)> queries)

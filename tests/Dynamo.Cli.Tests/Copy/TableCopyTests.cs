@@ -86,6 +86,30 @@ public sealed class TableCopyTests : TableCopyFixture
     }
 
     [Fact]
+    public async Task A_backup_of_a_table_is_restored_beside_it_under_another_name()
+    {
+        var cluster = await StartWithTables("shop", onDisk: true);
+        await CreateFilled(cluster);
+        var backups = await Backup(cluster);
+        await Put(cluster, 1, "overwritten");
+        string[] renamed = ["--table", Orders, "--as", "restored"];
+
+        Assert.Contains("table/restored: 3 keys, 3 copied", Exits(0, await Copy(backups, cluster, renamed)).Text);
+
+        Assert.Equal("1=open 2=open 3=open", await States(cluster, "by-state", "restored"));
+        Assert.Equal("1=overwritten 2=open 3=open", await States(cluster));
+        Exits(0, await Copy(backups, cluster, [.. renamed, "--verify"]));
+        Assert.Contains("0 copied, 3 unchanged", Exits(0, await Copy(backups, cluster, renamed)).Text);
+        var later = await Backup(cluster, "later");
+        Assert.StartsWith("table/restored: The target has", Exits(1, await Copy(later, cluster, renamed)).Error);
+        Assert.Contains("exactly one --table", Exits(2, await Copy(backups, cluster, "--as", "restored")).Error);
+
+        Exits(0, await Copy(cluster["node1"].Url, cluster, "--table", Orders, "--as", "clone"));
+        await Sdk(cluster).DeleteTableAsync(Orders);
+        Assert.Equal("1=overwritten 2=open 3=open", await States(cluster, table: "clone"));
+    }
+
+    [Fact]
     public async Task Backups_restore_a_cluster_load_another_and_undo_the_deletion_of_a_table()
     {
         var source = await StartWithTables("old", onDisk: true);

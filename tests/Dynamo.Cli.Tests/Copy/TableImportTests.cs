@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy.Tables;
@@ -11,6 +12,8 @@ namespace Dynamo.Cli.Tests.Copy;
 [Trait("Speed", "Slow")]
 public sealed class TableImportTests : TableCopyFixture
 {
+    private const string OneSegment = "--parallel=1";
+
     [Fact]
     public async Task An_import_retries_throttling_continues_where_it_failed_and_is_verified()
     {
@@ -21,7 +24,7 @@ public sealed class TableImportTests : TableCopyFixture
         await using var proxy = await StartProxy(source.DynamoDbUrl, errors);
         var from = proxy.Urls.Single();
 
-        Assert.Contains("AccessDeniedException", Exits(1, await Import(from, target)).Error);
+        Assert.Contains("AccessDeniedException", Exits(1, await Import(from, target, OneSegment)).Error);
         Assert.Equal("1=open 2=open", await States(target));
         Assert.Contains("missing in the target", Exits(1, await Import(from, target, "--verify")).Error);
         var resumed = Exits(0, await Import(from, target)).Text;
@@ -32,7 +35,7 @@ public sealed class TableImportTests : TableCopyFixture
         // The last run starts again, because the items of the interrupted scan may have changed since.
         errors.Enqueue(null);
         errors.Enqueue("AccessDeniedException");
-        Exits(1, await Import(from, target));
+        Exits(1, await Import(from, target, OneSegment));
         await Put(source, 1, "paid");
         await Sdk(source).DeleteItemAsync(Orders, KeyOf(2));
         Assert.Contains(
@@ -44,6 +47,43 @@ public sealed class TableImportTests : TableCopyFixture
         Exits(0, await Import(from, target));
         Assert.Equal("1=paid 3=open", await States(target, "by-state"));
         Assert.Contains("checkpoint of another copy", Exits(2, await Import(source.DynamoDbUrl, target)).Error);
+    }
+
+    [Fact]
+    public async Task An_emulator_is_scanned_in_segments_and_the_settings_that_are_left_out_are_named()
+    {
+        var (source, target) = (await StartWithTables("old"), await StartWithTables("new"));
+        await CreateFilled(source);
+        for (byte i = 0; i < 20; i++)
+        {
+            await Sdk(source).PutItemAsync(
+                Orders, new() { ["pk"] = new() { B = new MemoryStream([i]) }, ["sk"] = new() { N = "0" } });
+        }
+
+        var (calls, scans, segments) = (0, 0, new ConcurrentDictionary<string, bool>());
+        await using var proxy = await StartProxy(source.DynamoDbUrl, (operation, body) =>
+        {
+            if (operation == "Scan") segments[$"{body["Segment"]}/{body["TotalSegments"]}"] = true;
+            return operation switch
+            {
+                _ when Interlocked.Increment(ref calls) == 1 => "ThrottlingException",
+                "ListTagsOfResource" => "UnknownOperationException",
+                "GetResourcePolicy" => "AccessDeniedException",
+                "Scan" when Interlocked.Increment(ref scans) == 15 => "ExpiredTokenException",
+                _ => null,
+            };
+        }, static response => response["Table"]?["VectorIndexes"] = JsonNode.Parse("""[{"IndexName":"similar"}]"""));
+        var from = proxy.Urls.Single();
+
+        Assert.Contains("ExpiredTokenException", Exits(1, await Import(from, target, "--parallel", "4")).Error);
+        var resumed = Exits(0, await Import(from, target, "--parallel", "2")).Text;
+
+        Assert.Equal(["0/4", "1/4", "2/4", "3/4"], segments.Keys.Order(StringComparer.Ordinal));
+        Assert.Contains("continuing after", resumed);
+        Assert.Contains(
+            "the vector index similar, its tags (the source lacks ListTagsOfResource), possibly a resource policy",
+            resumed);
+        Assert.Contains("23 keys compared: no differences", Exits(0, await Import(from, target, "--verify")).Text);
     }
 
     [Fact]
@@ -81,8 +121,13 @@ public sealed class TableImportTests : TableCopyFixture
         Assert.Equal(expected, DynamoDbEndpoint.Parse($"dynamodb+{url}", option, terminal)!.Region);
     }
 
-    // Forwards requests, but limits a scan to one item per page. Each scan takes the next error; null is none.
-    private static async Task<WebApplication> StartProxy(string endpoint, Queue<string?> errors)
+    // Each scan takes the next error; null is none.
+    private static Task<WebApplication> StartProxy(string endpoint, Queue<string?> errors) => StartProxy(
+        endpoint, (operation, _) => operation == "Scan" && errors.TryDequeue(out var error) ? error : null);
+
+    // Forwards the requests for which there is no error, but limits a scan to one item per page.
+    private static async Task<WebApplication> StartProxy(
+        string endpoint, Func<string, JsonNode, string?> errorOf, Action<JsonNode>? changeResponse = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
@@ -92,15 +137,12 @@ public sealed class TableImportTests : TableCopyFixture
             var operation = http.Request.Headers["X-Amz-Target"].ToString();
             var body = (await JsonNode.ParseAsync(http.Request.Body))!;
             http.Response.ContentType = http.Request.ContentType;
-            if (operation.EndsWith(".Scan", StringComparison.Ordinal))
+            if (operation.EndsWith(".Scan", StringComparison.Ordinal)) body["Limit"] = 1;
+            if (errorOf(operation.Split('.')[1], body) is { } error)
             {
-                body["Limit"] = 1;
-                if (errors.TryDequeue(out var error) && error is not null)
-                {
-                    http.Response.StatusCode = 400;
-                    await http.Response.WriteAsync($$"""{"__type":"{{error}}","message":"{{error}}"}""");
-                    return;
-                }
+                http.Response.StatusCode = 400;
+                await http.Response.WriteAsync($$"""{"__type":"{{error}}","message":"{{error}}"}""");
+                return;
             }
 
             using var client = new HttpClient { DefaultRequestHeaders = { { "X-Amz-Target", operation } } };
@@ -108,7 +150,9 @@ public sealed class TableImportTests : TableCopyFixture
                 body.ToJsonString(), new MediaTypeHeaderValue("application/x-amz-json-1.0"));
             using var response = await client.PostAsync(endpoint, content);
             http.Response.StatusCode = (int)response.StatusCode;
-            await response.Content.CopyToAsync(http.Response.Body);
+            var result = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+            changeResponse?.Invoke(result);
+            await http.Response.WriteAsync(result.ToJsonString());
         });
         await proxy.StartAsync();
         return proxy;

@@ -50,7 +50,7 @@ internal sealed class DefinitionCopier(TableRun run)
         throw new CommandFailure(
             ExitCode.Failure,
             "The target has another table of this name, which was left unchanged. Nothing was copied into it. "
-            + "Delete that table, or select the other tables with --table.");
+            + "Copy it under another name with --table and --as, or delete that table.");
     }
 
     /// <summary>Creates or updates a table, and returns its definition in the target.</summary>
@@ -97,14 +97,7 @@ internal sealed class DefinitionCopier(TableRun run)
         foreach (var id in IdsFor(table))
         {
             if (await _target.IsDeleted(id, cancel)) continue;
-
-            // Every item gets its terms when it is copied, so no index needs a backfill.
-            var copy = new TableDefinition(table.Name, id, table.PartitionKey, table.SortKey)
-            {
-                CreatedAt = table.CreatedAt,
-            };
-            copy = CopiedSettings.Apply(table, copy);
-            foreach (var index in copy.Indexes) copy = copy.WithChanged(index with { IsBackfilling = false });
+            var copy = CopiedSettings.WithIdentity(table, table.Name, id);
 
             // Whatever earlier runs copied was deleted with the table.
             foreach (var keys in Unseen(run.Checkpoint, copy, long.MaxValue))

@@ -10,11 +10,14 @@ using Sdk = Amazon.DynamoDBv2.Model;
 
 namespace Dynamo.Cli.Copy.Tables;
 
-/// <summary>The tables of a DynamoDB endpoint, read with strongly consistent scans.</summary>
-internal sealed class DynamoDbSource(DynamoDbEndpoint endpoint, IAmazonDynamoDB client, TransientRetry retry)
-    : ITableSource, IDisposable
+/// <summary>The tables of a DynamoDB endpoint, read with strongly consistent parallel scans.</summary>
+internal sealed class DynamoDbSource(
+    DynamoDbEndpoint endpoint, IAmazonDynamoDB client, int segments, TransientRetry retry) : ITableSource, IDisposable
 {
-    private readonly Dictionary<string, IReadOnlyList<string>> _unsupported = [];
+    // Short, because some emulators respond with a server error to an operation that they lack.
+    private static readonly TransientRetry OptionalRetry = new(TimeSpan.FromSeconds(1));
+
+    private readonly Dictionary<string, List<string>> _unsupported = [];
     private bool _hasResponded;
 
     public string Name => $"DynamoDB at {endpoint.Url.GetLeftPart(UriPartial.Authority)} ({endpoint.Region})";
@@ -37,20 +40,15 @@ internal sealed class DynamoDbSource(DynamoDbEndpoint endpoint, IAmazonDynamoDB 
 
     public async Task<TableDefinition?> Describe(string name, CancellationToken cancel)
     {
-        var table = await Send(token => DescribeIfFound(name, token), cancel);
+        var table = (await Send(token => IfExists(client.DescribeTableAsync(name, token)), cancel))?.Table;
         if (table is null || table.TableStatus == TableStatus.DELETING) return null;
-        var timeToLive = await Send(token => client.DescribeTimeToLiveAsync(name, token), cancel);
-        var (tags, request) = (new List<Sdk.Tag>(), new Sdk.ListTagsOfResourceRequest { ResourceArn = table.TableArn });
-        do
-        {
-            var page = await Send(token => client.ListTagsOfResourceAsync(request, token), cancel);
-            tags.AddRange(page.Tags ?? []);
-            request.NextToken = page.NextToken;
-        }
-        while (request.NextToken is not null);
-
-        _unsupported[table.TableName] = [.. SdkTables.Unsupported(table)];
-        return SdkTables.DefinitionOf(table, timeToLive.TimeToLiveDescription, tags);
+        var skipped = _unsupported[table.TableName] = [.. SdkTables.Unsupported(table)];
+        var timeToLive = await Send(token => IfImplemented(client.DescribeTimeToLiveAsync(name, token)), cancel);
+        if (timeToLive is null) skipped.Add("its TTL setting (the source lacks DescribeTimeToLive)");
+        var tags = await ReadTags(table.TableArn, cancel);
+        if (tags is null) skipped.Add("its tags (the source lacks ListTagsOfResource)");
+        await FindOtherSettings(table, skipped, cancel);
+        return SdkTables.DefinitionOf(table, timeToLive?.TimeToLiveDescription, tags ?? []);
     }
 
     public IReadOnlyList<string> Unsupported(string name) => _unsupported[name];
@@ -58,79 +56,182 @@ internal sealed class DynamoDbSource(DynamoDbEndpoint endpoint, IAmazonDynamoDB 
     public async IAsyncEnumerable<ItemPage> Scan(
         TableDefinition table, string? position, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var request = new Sdk.ScanRequest(table.Name)
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var progress = new ScanProgress(position, segments);
+        var reads = progress.Unfinished.ToDictionary(segment => Read(segment, stop.Token));
+        try
         {
-            ConsistentRead = true,
-            ExclusiveStartKey = position is null ? null : SdkItems.ParseKey(position),
-        };
-        do
-        {
-            var page = await Send(token => client.ScanAsync(request, token), cancel);
-            var (items, errors) = (new List<Item>(), new List<string>());
-            foreach (var attributes in page.Items ?? [])
+            while (reads.Count > 0)
             {
-                try
-                {
-                    items.Add(Item.Read(JsonElement.Parse(SdkItems.ToJson(attributes), SdkItems.ParseOptions)));
-                }
-                catch (ApiException invalid)
-                {
-                    var key = attributes.Where(attribute => table.Keys.Any(key => key.Name == attribute.Key));
-                    errors.Add($"The item {SdkItems.ToJson(key)} is invalid: {invalid.Message}");
-                }
+                var read = await Task.WhenAny(reads.Keys);
+                reads.Remove(read, out var segment);
+                var page = await read;
+                var last = page.LastEvaluatedKey is { Count: > 0 } key ? SdkItems.ToJson(key) : null;
+                progress.Advance(segment, last);
+                if (last is not null) reads.Add(Read(segment, stop.Token), segment);
+                yield return Convert(table, page) with { Position = reads.Count > 0 ? progress.ToString() : null };
             }
-
-            request.ExclusiveStartKey = page.LastEvaluatedKey is { Count: > 0 } last ? last : null;
-            var next = request.ExclusiveStartKey is { } start ? SdkItems.ToJson(start) : null;
-            yield return new ItemPage(items, next) { Errors = errors };
         }
-        while (request.ExclusiveStartKey is not null);
+        finally
+        {
+            await stop.CancelAsync();
+            await ((Task)Task.WhenAll(reads.Keys)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        Task<Sdk.ScanResponse> Read(int segment, CancellationToken token)
+        {
+            var request = new Sdk.ScanRequest(table.Name)
+            {
+                ConsistentRead = true,
+                Segment = progress.Segments > 1 ? segment : null,
+                TotalSegments = progress.Segments > 1 ? progress.Segments : null,
+                ExclusiveStartKey = progress.LastKey(segment) is { } start ? SdkItems.ParseKey(start) : null,
+            };
+            return Send(attempt => client.ScanAsync(request, attempt), token);
+        }
     }
 
     public void Dispose() => client.Dispose();
+
+    private static ItemPage Convert(TableDefinition table, Sdk.ScanResponse page)
+    {
+        var (items, errors) = (new List<Item>(), new List<string>());
+        foreach (var attributes in page.Items ?? [])
+        {
+            try
+            {
+                items.Add(Item.Read(JsonElement.Parse(SdkItems.ToJson(attributes), SdkItems.ParseOptions)));
+            }
+            catch (ApiException invalid)
+            {
+                var key = attributes.Where(attribute => table.Keys.Any(key => key.Name == attribute.Key));
+                errors.Add($"The item {SdkItems.ToJson(key)} is invalid: {invalid.Message}");
+            }
+        }
+
+        return new ItemPage(items) { Errors = errors };
+    }
 
     private static int ExitCodeOf(Exception error) => error switch
     {
         AmazonServiceException { StatusCode: >= HttpStatusCode.InternalServerError } => ExitCode.Unavailable,
         AmazonServiceException
         {
-            ErrorCode: "ThrottlingException" or "ProvisionedThroughputExceededException" or "RequestLimitExceeded",
+            ErrorCode: "ThrottlingException" or "ProvisionedThroughputExceededException" or "RequestLimitExceeded"
+            or "LimitExceededException",
         } => ExitCode.Unavailable,
         AmazonServiceException { StatusCode: > 0 } => ExitCode.Failure,
         _ => ExitCode.Unreachable,
     };
 
-    private async Task<Sdk.TableDescription?> DescribeIfFound(string name, CancellationToken cancel)
+    private static async Task<T?> IfExists<T>(Task<T> response) where T : class
     {
         try
         {
-            return (await client.DescribeTableAsync(name, cancel)).Table;
+            return await response;
         }
-        catch (Sdk.ResourceNotFoundException)
+        catch (Exception error) when (error is Sdk.ResourceNotFoundException or Sdk.PolicyNotFoundException)
         {
             return null;
         }
     }
 
-    // An endpoint that has never responded is probably mistyped, so its first error is final.
-    private Task<T> Send<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancel)
+    private static async Task<T?> IfImplemented<T>(Task<T> response) where T : class?
     {
-        return _hasResponded ? retry.Try(Attempt, cancel) : Attempt(cancel);
-
-        async Task<T> Attempt(CancellationToken token)
+        try
         {
-            try
-            {
-                var response = await request(token);
-                _hasResponded = true;
-                return response;
-            }
-            catch (Exception error) when (!token.IsCancellationRequested && error
-                is AmazonServiceException or AmazonClientException or HttpRequestException or IOException
-                or TimeoutException or OperationCanceledException)
-            {
-                throw new CommandFailure(ExitCodeOf(error), $"{Name}: {TerminalText.Escape(error.Message)}");
-            }
+            return await response;
+        }
+        catch (AmazonServiceException error) when (error is { StatusCode: HttpStatusCode.NotImplemented }
+            or { ErrorCode: "UnknownOperationException" or "InvalidAction" or "NotImplemented" })
+        {
+            return null;
+        }
+    }
+
+    private async Task<List<Sdk.Tag>?> ReadTags(string arn, CancellationToken cancel)
+    {
+        var (tags, request) = (new List<Sdk.Tag>(), new Sdk.ListTagsOfResourceRequest { ResourceArn = arn });
+        do
+        {
+            var page = await Send(token => IfImplemented(client.ListTagsOfResourceAsync(request, token)), cancel);
+            if (page is null) return null;
+            tags.AddRange(page.Tags ?? []);
+            request.NextToken = page.NextToken;
+        }
+        while (request.NextToken is not null);
+        return tags;
+    }
+
+    // DescribeTable omits these settings. The credentials need not allow their operations.
+    private async Task FindOtherSettings(Sdk.TableDescription table, List<string> skipped, CancellationToken cancel)
+    {
+        var name = table.TableName;
+        var policy = await ReadOptional(
+            "a resource policy", skipped,
+            token => IfExists(client.GetResourcePolicyAsync(new() { ResourceArn = table.TableArn }, token)), cancel);
+        if (policy?.Policy is { Length: > 0 }) skipped.Add("its resource policy");
+
+        var kinesis = await ReadOptional(
+            "a Kinesis destination", skipped,
+            token => client.DescribeKinesisStreamingDestinationAsync(new() { TableName = name }, token), cancel);
+        var destinations = kinesis?.KinesisDataStreamDestinations ?? [];
+        if (destinations.Exists(static to => to.DestinationStatus?.Value != "DISABLED"))
+            skipped.Add("its Kinesis destination");
+
+        var insights = await ReadOptional(
+            "Contributor Insights", skipped,
+            token => client.DescribeContributorInsightsAsync(new() { TableName = name }, token), cancel);
+        if (insights?.ContributorInsightsStatus?.Value is "ENABLED" or "ENABLING") skipped.Add("Contributor Insights");
+
+        var backups = await ReadOptional(
+            "backups", skipped, token => client.ListBackupsAsync(new() { TableName = name }, token), cancel);
+        if (backups?.BackupSummaries is { Count: > 0 }) skipped.Add("its backups");
+    }
+
+    private async Task<T?> ReadOptional<T>(
+        string setting, List<string> skipped, Func<CancellationToken, Task<T>> request, CancellationToken cancel)
+        where T : class?
+    {
+        try
+        {
+            return await OptionalRetry.Try(token => Attempt(t => IfImplemented(request(t)), token), cancel);
+        }
+        catch (CommandFailure)
+        {
+            skipped.Add($"possibly {setting} (could not be read)");
+            return null;
+        }
+    }
+
+    // An endpoint that has never responded is probably mistyped, so its first connection error is final.
+    private async Task<T> Send<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancel)
+    {
+        try
+        {
+            if (!_hasResponded) return await Attempt(request, cancel);
+        }
+        catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Unavailable)
+        {
+            // The endpoint is there, but throttles.
+        }
+
+        return await retry.Try(token => Attempt(request, token), cancel);
+    }
+
+    private async Task<T> Attempt<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancel)
+    {
+        try
+        {
+            var response = await request(cancel);
+            _hasResponded = true;
+            return response;
+        }
+        catch (Exception error) when (!cancel.IsCancellationRequested && error
+            is AmazonServiceException or AmazonClientException or HttpRequestException or IOException
+            or TimeoutException or OperationCanceledException)
+        {
+            throw new CommandFailure(ExitCodeOf(error), $"{Name}: {TerminalText.Escape(error.Message)}");
         }
     }
 }

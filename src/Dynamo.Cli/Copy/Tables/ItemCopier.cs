@@ -12,8 +12,6 @@ namespace Dynamo.Cli.Copy.Tables;
 /// </remarks>
 internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally tally, long pass)
 {
-    private const int Concurrency = 8;
-
     private const string Conflict = "The target has a different item that this copy did not write, and keeps it. "
         + "To copy the source's item, delete it in the target.";
 
@@ -21,8 +19,9 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
     private static readonly Record NoVersion = ConsistentRow.RecordOf(Sibling(value: null));
 
     private readonly StoredTables _target = new(run.Target.Reader);
+    private readonly TableWriter _writer = new(run.Target, table, run.Rate);
 
-    /// <summary>Returns a version to send to <see cref="CopyTarget.Replace"/>; a tombstone for null.</summary>
+    /// <summary>Returns a version to send to the target; a tombstone for null.</summary>
     public static Sibling Sibling(Value? value) => new(ConsistentRow.DotOf(1), 1, value);
 
     /// <summary>Writes the items that have changed in the source or are missing, and reads them back.</summary>
@@ -93,17 +92,12 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
         else entry.Fail(Conflict);
     }
 
-    private Task Write(List<Entry> entries, CancellationToken cancel) => Parallel.ForEachAsync(
-        entries, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancel },
-        async (entry, token) =>
-        {
-            await run.Rate.Wait(1, token);
-
-            // The index terms are those of the target's definition, which may differ from the source's.
-            var value = entry.Item is { } item ? StoredItem.Encode(table, item) : null;
-            var version = StoredTables.ValueOf(entry.Target)?.Dot.Counter ?? 0;
-            entry.Error = await run.Target.Replace(entry.Key, Sibling(value), version, token);
-        });
+    private async Task Write(List<Entry> entries, CancellationToken cancel)
+    {
+        var writes = entries.ConvertAll(static entry =>
+            new TableWrite(entry.Key, entry.Item, StoredTables.ValueOf(entry.Target)?.Dot.Counter ?? 0));
+        foreach (var (entry, error) in entries.Zip(await _writer.Write(writes, cancel))) entry.Error = error;
+    }
 
     private async Task ReadTarget(List<Entry> entries, CancellationToken cancel)
     {

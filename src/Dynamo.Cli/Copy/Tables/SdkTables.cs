@@ -73,6 +73,15 @@ internal static class SdkTables
     {
         if (table.StreamSpecification?.StreamEnabled == true) yield return "its stream";
         if (table.Replicas is { Count: > 0 }) yield return "its global table replicas";
+        if (table.GlobalTableWitnesses is { Count: > 0 }) yield return "its global table witnesses";
+        if (table.DisassociationProtectionEnabled == true) yield return "disassociation protection";
+        foreach (var index in table.VectorIndexes ?? []) yield return $"the vector index {index.IndexName}";
+
+        // DynamoDB reports a warm throughput for every table. Above the default, it may have been paid for.
+        if (table.WarmThroughput is { ReadUnitsPerSecond: > 12_000 } or { WriteUnitsPerSecond: > 4_000 }
+            || table.GlobalSecondaryIndexes?.Exists(static index =>
+                index.WarmThroughput is { ReadUnitsPerSecond: > 12_000 } or { WriteUnitsPerSecond: > 4_000 }) == true)
+            yield return "its warm throughput";
     }
 
     // Emulators may report no id.

@@ -12,7 +12,10 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     /// <summary>The tables' bucket type, as it is created in a target.</summary>
     public static readonly CopyType Type = new(TableType.Name, BackupSource.ToJson(TableType.Properties));
 
-    private const int PageKeys = 512;
+    /// <summary>The most keys to read at once.</summary>
+    public const int PageKeys = 512;
+
+    private const int RequestKeys = 64;
 
     private readonly SourceLister _lister = new(store);
 
@@ -100,8 +103,13 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     }
 
     /// <summary>Reads keys, and returns the results in the same order.</summary>
-    public Task<ReadResponse[]> Read(IEnumerable<Key> keys, CancellationToken cancel) =>
-        store.ReadWithRetries([.. keys.Select(ReadRequest.Of)], stamp: 1, cancel);
+    public async Task<ReadResponse[]> Read(IEnumerable<Key> keys, CancellationToken cancel)
+    {
+        // A node reads only a few keys of one request at a time.
+        var parts = await Task.WhenAll(
+            keys.Select(ReadRequest.Of).Chunk(RequestKeys).Select(part => store.ReadWithRetries(part, 1, cancel)));
+        return [.. parts.SelectMany(static part => part)];
+    }
 
     private static CopyBucket BucketNamed(string encoded) => new(TableType.Name, TypedBucket.BucketOf(encoded), null);
 

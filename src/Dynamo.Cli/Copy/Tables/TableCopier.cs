@@ -35,7 +35,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
 
     private async Task Count(TableDefinition table, CancellationToken cancel)
     {
-        await _definitions.Find(table, cancel);
+        await _definitions.Find(_selection.InTarget(table), cancel);
         var tally = Begin(table);
         await foreach (var page in source.Scan(table, position: null, cancel)) Listed(page, tally);
         run.Report.End(tally);
@@ -43,7 +43,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
 
     private async Task Copy(TableDefinition table, CancellationToken cancel)
     {
-        var copy = await _definitions.Copy(table, cancel);
+        var copy = await _definitions.Copy(_selection.InTarget(table), cancel);
         var tally = Begin(table);
         var note = $"{DefinitionCopier.NotePrefix(copy)}scan";
         var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");
@@ -52,7 +52,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         // Neither does a run that looks for missing items.
         if (pass is not null && pass.Deletes == run.Options.Deletes && run.Options.MissingKeys == MissingKeys.Unchecked)
             run.Report.Print(
-                $"{TableSelection.Subject(table.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
+                $"{TableSelection.Subject(copy.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
         else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0);
 
         run.Checkpoint.Forget(note);
@@ -102,7 +102,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
 
     private CopyTally Begin(TableDefinition table)
     {
-        var tally = new CopyTally(TableSelection.BucketOf(table.Name)) { LeftOut = source.Unsupported(table.Name) };
+        var name = run.Options.Renaming?.Name ?? table.Name;
+        var tally = new CopyTally(TableSelection.BucketOf(name)) { LeftOut = source.Unsupported(table.Name) };
         run.Report.Begin(tally);
         return tally;
     }

@@ -3,6 +3,16 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Copy.Tables;
 
+/// <summary>The name that <c>--as</c> gives a table in the target.</summary>
+/// <param name="Name">The name.</param>
+/// <param name="State">Identifies the source's state if no checkpoint tells it from another; otherwise "".</param>
+internal sealed record TableRenaming(string Name, string State = "")
+{
+    /// <summary>Returns a table under this name. Its id changes, because the original may be beside it.</summary>
+    public TableDefinition Apply(TableDefinition table) =>
+        CopiedSettings.WithIdentity(table, Name, DefinitionCopier.DeriveId($"{table.Id} {Name} {State}"));
+}
+
 /// <summary>Applies <c>--table</c> to a source, and confines an error to its table.</summary>
 internal sealed class TableSelection(ITableSource source, CopyOptions options, CopyReport report)
 {
@@ -13,6 +23,9 @@ internal sealed class TableSelection(ITableSource source, CopyOptions options, C
 
     /// <summary>Returns the pseudo-bucket under which a table is reported.</summary>
     public static CopyBucket BucketOf(string table) => new(Label, table, null);
+
+    /// <summary>Returns a table of the source under the name that it has in the target.</summary>
+    public TableDefinition InTarget(TableDefinition table) => options.Renaming?.Apply(table) ?? table;
 
     /// <summary>Processes each selected table, and returns their names; null if they could not be listed.</summary>
     /// <exception cref="CommandFailure">The source or the target has become unreachable.</exception>
@@ -27,7 +40,7 @@ internal sealed class TableSelection(ITableSource source, CopyOptions options, C
         foreach (var name in options.Tables.Count > 0 ? options.Tables.Distinct() : listed)
         {
             var isAbsent = false;
-            await Try(Subject(name), async () =>
+            await Try(Subject(options.Renaming?.Name ?? name), async () =>
             {
                 if (await source.Describe(name, cancel) is { } table) await process(table);
                 else isAbsent = true;

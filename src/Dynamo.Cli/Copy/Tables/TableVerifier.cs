@@ -33,13 +33,14 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
 
     private async Task Compare(TableDefinition table, CancellationToken cancel)
     {
-        var (subject, failures, items) = (TableSelection.Subject(table.Name), report.Failures, _items);
-        var copy = await _target.Describe(table.Name, cancel)
+        var name = options.Renaming?.Name ?? table.Name;
+        var (subject, failures, items) = (TableSelection.Subject(name), report.Failures, _items);
+        var copy = await _target.Describe(name, cancel)
             ?? throw new CommandFailure(ExitCode.Failure, "the table is missing in the target.");
         foreach (var difference in CopiedSettings.Differences(table, copy)) report.Fail(subject, difference);
         if (!table.Keys.SequenceEqual(copy.Keys)) return;
 
-        var bucket = TableSelection.BucketOf(table.Name);
+        var bucket = TableSelection.BucketOf(name);
         var progress = new CopyTally(bucket) { IsVerification = true };
         report.Begin(progress);
         using var inSource = new KeySpool();
@@ -67,7 +68,9 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
     {
         _items += keys.Count;
         await _rate.Wait(keys.Count, cancel);
-        foreach (var (expected, response) in inSource.Zip(await _target.Read(keys, cancel)))
+        var responses = new List<ReadResponse>();
+        foreach (var part in keys.Chunk(StoredTables.PageKeys)) responses.AddRange(await _target.Read(part, cancel));
+        foreach (var (expected, response) in inSource.Zip(responses))
         {
             var actual = StoredTables.ItemOf(response);
             var item = expected ?? actual;
