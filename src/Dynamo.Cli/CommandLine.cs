@@ -141,6 +141,8 @@ internal static class CommandLine
         root.Subcommands.Add(EncryptionCommands.Decrypt(session));
         root.Subcommands.Add(CompactCommand.Create(session));
         root.Subcommands.Add(CopyCommand.Create(session));
+        root.Subcommands.Add(ImportCommand.Create(session));
+        root.Subcommands.Add(ExportCommand.Create(session));
         root.Subcommands.Add(DoctorCommand.Create(session));
         root.Subcommands.Add(CompletionCommand.Create(session));
         root.Subcommands.Add(SimulateCommand.Create(session));

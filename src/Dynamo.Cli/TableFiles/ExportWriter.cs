@@ -1,0 +1,122 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json.Nodes;
+using Dynamo.DynamoDb;
+using Dynamo.Platform;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>Writes a table as an <see cref="ExportDirectory"/>, or as one file of JSON lines.</summary>
+/// <remarks>An unfinished export never looks like a complete one, and a complete one is never overwritten.</remarks>
+internal static class ExportWriter
+{
+    /// <summary>The file that marks a directory's export as unfinished, and is locked while it is written.</summary>
+    public const string MarkerName = "dynamo-export.unfinished";
+
+    // Of items. An import into DynamoDB reads files in parallel, and takes at most 50,000.
+    private const long DataFileBytes = 128 << 20;
+
+    private static readonly string[] Extensions = [".json", ".jsonl", ".ndjson", ".gz"];
+
+    /// <summary>Writes and verifies an export. The extension of the path selects a single file.</summary>
+    /// <exception cref="CommandFailure">The path is in use, or the export has failed.</exception>
+    public static Task Write(
+        string path, TableDefinition table, IAsyncEnumerable<Item> items, CancellationToken cancel) =>
+        Extensions.Contains(Path.GetExtension(path), StringComparer.OrdinalIgnoreCase) && !Directory.Exists(path)
+            ? WriteFile(path, items, cancel)
+            : WriteDirectory(path, table, items, cancel);
+
+    private static async Task WriteFile(string path, IAsyncEnumerable<Item> items, CancellationToken cancel)
+    {
+        if (Path.Exists(path)) throw new CommandFailure(ExitCode.Failure, $"{path} exists. Name another file.");
+        var unfinished = $"{path}.unfinished";
+        using (var file = new ItemFileWriter(unfinished, path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)))
+        {
+            await foreach (var item in items) file.Write(item);
+            await file.Finish(cancel);
+        }
+
+        File.Move(unfinished, path);
+        DiskSync.ParentOf(path);
+    }
+
+    private static async Task WriteDirectory(
+        string directory, TableDefinition table, IAsyncEnumerable<Item> items, CancellationToken cancel)
+    {
+        var (marker, started) = (Path.Combine(PrivateFiles.CreateDirectory(directory), MarkerName), DateTime.UtcNow);
+        if (!File.Exists(marker) && Directory.EnumerateFileSystemEntries(directory).Any())
+            throw new CommandFailure(ExitCode.Failure, $"{directory} is not empty. Name another directory.");
+        await using (PrivateFiles.Open(marker, FileMode.OpenOrCreate))
+        {
+            File.Delete(Path.Combine(directory, ExportDirectory.SummaryName));
+            var data = PrivateFiles.CreateDirectory(Path.Combine(directory, ExportDirectory.DataName));
+            foreach (var earlier in Directory.GetFiles(data, "part-*.json.gz")) File.Delete(earlier);
+            var (files, count, bytes) = await WriteData(directory, items, cancel);
+            DiskSync.Directory(data);
+
+            PrivateFiles.WriteAllBytes(
+                Path.Combine(directory, ExportDirectory.DefinitionName), TableCodec.Encode(table).Body.ToArray());
+            WriteManifest(directory, ExportDirectory.FilesName, files);
+            WriteManifest(directory, ExportDirectory.SummaryName, [Summary(table, started, count, bytes)]);
+        }
+
+        File.Delete(marker);
+        DiskSync.Directory(directory);
+    }
+
+    private static async Task<(List<JsonObject> Files, long Items, long Bytes)> WriteData(
+        string directory, IAsyncEnumerable<Item> items, CancellationToken cancel)
+    {
+        var (files, count, bytes) = (new List<JsonObject>(), 0L, 0L);
+        await using var next = items.GetAsyncEnumerator(cancel);
+        for (var hasItem = await next.MoveNextAsync(); hasItem;)
+        {
+            var key = $"{ExportDirectory.DataName}/part-{files.Count + 1:D5}.json.gz";
+            using var file = new ItemFileWriter(Path.Combine(directory, key), isCompressed: true);
+            for (; hasItem && file.Bytes < DataFileBytes; hasItem = await next.MoveNextAsync())
+                file.Write(next.Current);
+            await file.Finish(cancel);
+            await using var written = File.OpenRead(Path.Combine(directory, key));
+            var checksum = ExportDirectory.ChecksumOf(written);
+            files.Add(new JsonObject
+            {
+                ["itemCount"] = file.Items,
+                ["md5Checksum"] = checksum,
+                ["etag"] = Convert.ToHexStringLower(Convert.FromBase64String(checksum)),
+                ["dataFileS3Key"] = key,
+            });
+            count += file.Items;
+            bytes += file.Bytes;
+        }
+
+        return (files, count, bytes);
+    }
+
+    private static JsonObject Summary(TableDefinition table, DateTime started, long items, long bytes) => new()
+    {
+        ["version"] = "2020-06-30",
+        ["exportArn"] = $"{table.Arn}/export/{new DateTimeOffset(started).ToUnixTimeMilliseconds():D14}-00000000",
+        ["startTime"] = Format(started),
+        ["endTime"] = Format(DateTime.UtcNow),
+        ["tableArn"] = table.Arn,
+        ["tableId"] = table.Id,
+        ["exportTime"] = Format(started),
+        ["manifestFilesS3Key"] = ExportDirectory.FilesName,
+        ["billedSizeBytes"] = bytes,
+        ["itemCount"] = items,
+        ["outputFormat"] = ExportDirectory.JsonFormat,
+        ["exportType"] = "FULL_EXPORT",
+    };
+
+    private static string Format(DateTime time) =>
+        time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    private static void WriteManifest(string directory, string name, List<JsonObject> lines)
+    {
+        var path = Path.Combine(directory, name);
+        var text = Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => $"{line.ToJsonString()}\n")));
+        PrivateFiles.WriteAllText(
+            Path.ChangeExtension(path, ".md5"), ExportDirectory.ChecksumOf(new MemoryStream(text)));
+        PrivateFiles.WriteAllBytes(path, text);
+    }
+}

@@ -1,0 +1,89 @@
+using System.Buffers;
+using System.IO.Compression;
+using System.IO.Hashing;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Dynamo.DynamoDb;
+using Dynamo.Platform;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>Writes a file of DynamoDB JSON lines, and verifies it.</summary>
+internal sealed class ItemFileWriter : IDisposable
+{
+    private const int BufferBytes = 64 << 10;
+
+    private readonly string _path;
+    private readonly FileStream _file;
+    private readonly Stream _text;
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private readonly Utf8JsonWriter _json;
+    private readonly XxHash128 _digest = new();
+
+    /// <summary>Creates the file, or empties it. Only its owner can read it.</summary>
+    public ItemFileWriter(string path, bool isCompressed)
+    {
+        _path = path;
+        _file = PrivateFiles.Open(path, FileMode.Create, FileAccess.Write);
+        _text = isCompressed ? new GZipStream(_file, CompressionLevel.Optimal, leaveOpen: true) : _file;
+        _json = new(_buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    }
+
+    /// <summary>The number of items written.</summary>
+    public long Items { get; private set; }
+
+    /// <summary>The size of these items, as DynamoDB counts it.</summary>
+    public long Bytes { get; private set; }
+
+    public void Write(Item item)
+    {
+        _json.WriteStartObject();
+        _json.WritePropertyName("Item");
+        item.Write(_json);
+        _json.WriteEndObject();
+        _json.Flush();
+        _json.Reset();
+        _buffer.Write("\n"u8);
+        _digest.Append(item.Bytes.Span);
+        Items++;
+        Bytes += item.Size;
+        if (_buffer.WrittenCount >= BufferBytes) Flush();
+    }
+
+    /// <summary>Syncs and closes the file, and checks that an import reads the same items from it.</summary>
+    /// <exception cref="CommandFailure">The file has other items.</exception>
+    public async Task Finish(CancellationToken cancel)
+    {
+        Flush();
+        if (_text != _file) await _text.DisposeAsync();
+        DiskSync.File(_file);
+        await _file.DisposeAsync();
+
+        var (digest, lines) = (new XxHash128(), 0L);
+        await new ItemFile(_path).Read(
+            line =>
+            {
+                lines++;
+                digest.Append((line.Item ?? throw Damaged(line.Place, line.Error)).Bytes.Span);
+                return default;
+            },
+            cancel);
+        if (lines != Items || digest.GetCurrentHashAsUInt128() != _digest.GetCurrentHashAsUInt128())
+            throw Damaged(_path, "It has other items than were written.");
+    }
+
+    public void Dispose()
+    {
+        _json.Dispose();
+        using (_file) _text.Dispose();
+    }
+
+    private static CommandFailure Damaged(string place, string reason) =>
+        new(ExitCode.Failure, $"{place}: The export cannot be read back. {reason}");
+
+    private void Flush()
+    {
+        _text.Write(_buffer.WrittenSpan);
+        _buffer.ResetWrittenCount();
+    }
+}

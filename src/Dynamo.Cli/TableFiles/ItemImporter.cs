@@ -1,0 +1,152 @@
+using Dynamo.Cli.Copy;
+using Dynamo.Cli.Copy.Tables;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>Writes items to a table in concurrent batches, and reads them back.</summary>
+/// <remarks>
+/// It keeps no checkpoint. A repeated import finds the items that are there by comparing them, so it writes only the
+/// others. Items with the same key are written in the order in which they were added.
+/// </remarks>
+internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTally tally, bool overwrites)
+    : IAsyncDisposable
+{
+    private const int BatchItems = 32, BatchBytes = 1 << 20, ConcurrentBatches = 8;
+
+    private const string Conflict = "The table has a different item with this key, and keeps it. "
+        + "To replace it, use --overwrite.";
+
+    private readonly StoredTables _tables = new(run.Target.Reader);
+    private readonly TableWriter _writer = new(run.Target, table, run.Rate);
+    private readonly Dictionary<Task, List<Entry>> _running = [];
+    private readonly HashSet<Key> _keys = [];
+    private List<Entry> _batch = [];
+    private int _batchBytes;
+
+    // Reading first saves a failed write where an item exists, and costs a read where it does not.
+    private volatile bool _readsFirst = true;
+
+    /// <summary>Adds an item, and waits while too many are being written.</summary>
+    /// <exception cref="CommandFailure">The target is unavailable, or the table has been deleted.</exception>
+    public async ValueTask Add(ItemLine line, Key key, CancellationToken cancel)
+    {
+        if (_keys.Contains(key)) await Flush(cancel);
+        _keys.Add(key);
+        _batch.Add(new Entry(line, key));
+        _batchBytes += line.Item!.Bytes.Length;
+        if (_batch.Count < BatchItems && _batchBytes < BatchBytes) return;
+        Start(cancel);
+        await WaitUntilAtMost(ConcurrentBatches - 1);
+    }
+
+    /// <summary>Waits until every item has been written or reported.</summary>
+    public Task Flush(CancellationToken cancel)
+    {
+        if (_batch.Count > 0) Start(cancel);
+        return WaitUntilAtMost(0);
+    }
+
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_running.Keys).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private void Start(CancellationToken cancel)
+    {
+        var batch = _batch;
+        _running.Add(Task.Run(() => Import(batch, cancel), cancel), batch);
+        _batch = [];
+        _batchBytes = 0;
+    }
+
+    private async Task WaitUntilAtMost(int batches)
+    {
+        while (_running.Count > batches)
+        {
+            var done = await Task.WhenAny(_running.Keys);
+            _running.Remove(done, out var batch);
+            _keys.ExceptWith(batch!.Select(static entry => entry.Key));
+            await done;
+        }
+    }
+
+    private async Task Import(List<Entry> batch, CancellationToken cancel)
+    {
+        var (left, isRead) = (batch, _readsFirst);
+        if (isRead) await ReadTarget(batch, cancel);
+        else left = await Write(batch, cancel);
+        _readsFirst = left.Exists(static entry => entry.Stored is not null);
+
+        foreach (var entry in left)
+        {
+            if (entry.IsStored) tally.Count(KeyResult.Unchanged);
+            else if (entry.Stored is not null && !overwrites) Reject(entry, Conflict);
+        }
+
+        left = left.FindAll(entry => !entry.IsStored && (entry.Stored is null || overwrites));
+        foreach (var entry in await Write(left, cancel))
+        {
+            // A write that timed out may have taken effect, so that its retry failed.
+            if (entry.IsStored) tally.Count(KeyResult.Copied);
+            else Reject(entry, entry.Error!);
+        }
+
+        run.Report.Refresh();
+    }
+
+    // Counts the items that were written, and returns the others with their state in the table.
+    private async Task<List<Entry>> Write(List<Entry> entries, CancellationToken cancel)
+    {
+        var errors = await _writer.Write(
+            entries.ConvertAll(static entry => new TableWrite(entry.Key, entry.Line.Item, entry.Version)), cancel);
+        await ReadTarget(entries, cancel);
+        foreach (var (entry, error) in entries.Zip(errors))
+        {
+            entry.Error = error;
+
+            // Reads are linearizable, so any other state is the result of a later write or of expiry.
+            if (error is null) tally.Count(entry.IsStored ? KeyResult.Copied : KeyResult.Superseded);
+        }
+
+        return entries.FindAll(static entry => entry.Error is not null);
+    }
+
+    private async Task ReadTarget(List<Entry> entries, CancellationToken cancel)
+    {
+        var responses = await run.Target.Retry.Try(
+            async token => await _tables.Read(entries.Select(static entry => entry.Key), token) is var read
+                && Array.Find(read, static response => response.IsError) is { } failed
+                    ? throw new CommandFailure(ExitCode.Unavailable, $"The table cannot be read: {failed.Error}")
+                    : read,
+            cancel);
+        foreach (var (entry, response) in entries.Zip(responses))
+        {
+            entry.Stored = StoredTables.ItemOf(response);
+            entry.Version = StoredTables.ValueOf(response)?.Dot.Counter ?? 0;
+        }
+    }
+
+    private void Reject(Entry entry, string reason)
+    {
+        tally.Count(KeyResult.Failed);
+        run.Report.Fail(entry.Line.Place, reason);
+    }
+
+    private sealed class Entry(ItemLine line, Key key)
+    {
+        public ItemLine Line => line;
+
+        public Key Key => key;
+
+        /// <summary>The table's item at the latest read; null if there was none, or no read.</summary>
+        public Item? Stored { get; set; }
+
+        /// <summary>The version of that item, or 0.</summary>
+        public ulong Version { get; set; }
+
+        /// <summary>The error of the latest write.</summary>
+        public string? Error { get; set; }
+
+        public bool IsStored => line.Item!.Equals(Stored);
+    }
+}
