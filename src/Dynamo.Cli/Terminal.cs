@@ -15,6 +15,8 @@ internal sealed class Terminal
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        // An item's 32 levels of nesting take twice as many in JSON.
+        MaxDepth = 256,
     };
 
     private readonly Stream _output;

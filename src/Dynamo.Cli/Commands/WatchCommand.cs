@@ -1,11 +1,13 @@
 using System.CommandLine;
+using System.Text.Json;
 using Dynamo.Cli.Http;
+using Dynamo.Cli.Streams;
 
 namespace Dynamo.Cli.Commands;
 
 internal static class WatchCommand
 {
-    private const string Summary = "Print the keys of a bucket as they change.";
+    private const string Summary = "Print the keys of a bucket as they change, or the changes of a table.";
 
     private const string Details = """
         The bucket's property watch must be true. Each line is an event, and a tab and the key if it has one:
@@ -16,18 +18,39 @@ internal static class WatchCommand
         If the connection breaks, the command reconnects and resumes where it stopped. With --json, each event has a
         cursor, from which a later run can resume.
 
+        With --table, each line is a record of the table's stream, in the JSON of DynamoDB Streams. The command uses a
+        node's DynamoDB port, with the access key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY if it needs one. It
+        waits for a node that restarts, and exits with 1 after the last change if the stream is disabled.
+
         Examples:
           dynamo props set carts watch=true
           dynamo watch carts
           dynamo watch carts --prefix eu/ --json
           dynamo watch carts --cursor CURSOR --limit 1
+          dynamo watch --table orders
+          dynamo watch --table orders --from-start --endpoint https://node1:8000
         """;
+
+    private const int DefaultHttpPort = 8098, DefaultDynamoDbPort = 8000;
 
     private static readonly TimeSpan OutputPollInterval = TimeSpan.FromMilliseconds(200);
 
     public static Command Create(Session session)
     {
         var bucket = KeyArguments.Bucket();
+        bucket.Arity = ArgumentArity.ZeroOrOne;
+        var table = TableOptions.Name("--table", "Print the changes of this table instead of a bucket's.");
+        var endpoint = new Option<Uri?>("--endpoint")
+        {
+            Description = "The address of a node's DynamoDB port. Default: AWS_ENDPOINT_URL_DYNAMODB, "
+                + $"AWS_ENDPOINT_URL, then port {DefaultDynamoDbPort} of the host in --url.",
+            HelpName = "URL",
+            CustomParser = Session.Address,
+        };
+        var fromStart = new Option<bool>("--from-start")
+        {
+            Description = "Start with the oldest changes that the table's stream retains. Default: start now.",
+        };
         var prefix = new Option<string?>("--prefix")
         {
             Description = "Report only keys that start with this text.",
@@ -39,9 +62,17 @@ internal static class WatchCommand
             HelpName = "CURSOR",
         };
         var limit = new Option<long?>("--limit") { Description = "Exit after this many changes.", HelpName = "N" };
-        var command = new DocumentedCommand("watch", Summary, Details) { bucket, prefix, cursor, limit };
+        var command = new DocumentedCommand("watch", Summary, Details)
+        {
+            bucket, prefix, cursor, limit, table, endpoint, fromStart,
+        };
         command.Validators.Add(result =>
         {
+            var isTable = result.GetValue(table) is not null;
+            if (isTable == result.GetValue(bucket) is not null) result.AddError("Specify either BUCKET or --table.");
+            Option[] others = isTable ? [prefix, cursor, session.BucketType] : [endpoint, fromStart];
+            if (Array.Find(others, option => result.GetResult(option) is { Implicit: false }) is { } other)
+                result.AddError($"{other.Name} applies only to {(isTable ? "a bucket" : "--table")}.");
             if (result.GetValue(limit) < 1) result.AddError("--limit must be 1 or more.");
             if (result.GetValue(cursor) is { } text && Files.Trim(text).Length == 0) result.AddError("--cursor is empty.");
         });
@@ -49,12 +80,28 @@ internal static class WatchCommand
         session.Bind(command, async (parse, node, cancel) =>
         {
             var remaining = parse.GetValue(limit) ?? long.MaxValue;
+            if (parse.GetValue(table) is { } name)
+            {
+                var url = parse.GetValue(endpoint) ?? DefaultEndpoint(session.Terminal, node.Url);
+                using var connection = new DynamoDbConnection(url, node.Access, session.Terminal);
+                var stream = new TableWatcher(connection, name, PrintRecord, session.Terminal.Error.WriteLine);
+                await UntilOutputCloses(
+                    session.Terminal, token => stream.Run(parse.GetValue(fromStart), token), cancel);
+                return ExitCode.Success;
+            }
+
             var path = $"{node.BucketPath(parse.GetValue(bucket)!)}/watch"
                 + $"?prefix={Uri.EscapeDataString(parse.GetValue(prefix) ?? "")}";
             var watcher = new BucketWatcher(node, path, Print, session.Terminal.Error.WriteLine);
             var start = parse.GetValue(cursor) is { } given ? Files.Trim(given) : null;
             await UntilOutputCloses(session.Terminal, token => watcher.Run(start, token), cancel);
             return ExitCode.Success;
+
+            bool PrintRecord(JsonElement record)
+            {
+                session.Terminal.Json(record);
+                return --remaining > 0;
+            }
 
             bool Print(WatchLine line)
             {
@@ -64,6 +111,22 @@ internal static class WatchCommand
             }
         });
         return command;
+    }
+
+    private static Uri DefaultEndpoint(Terminal terminal, Uri node)
+    {
+        foreach (var variable in (string[])["AWS_ENDPOINT_URL_DYNAMODB", "AWS_ENDPOINT_URL"])
+        {
+            if (terminal.Variable(variable) is not { } text) continue;
+            return Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
+                ? url
+                : throw new CommandFailure(ExitCode.Usage, $"{variable} is not an HTTP address.");
+        }
+
+        // On a host with several clusters, the default port may belong to another one.
+        return node.Port == DefaultHttpPort
+            ? new UriBuilder(node) { Port = DefaultDynamoDbPort }.Uri
+            : throw new CommandFailure(ExitCode.Usage, "Specify a node's DynamoDB address with --endpoint.");
     }
 
     // The output is polled, so that "dynamo watch b | head -1" ends even if the bucket never changes again.

@@ -1,0 +1,112 @@
+using System.Globalization;
+using System.Net;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Dynamo.Cli.Copy.Tables;
+using Dynamo.Cli.Http;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+
+namespace Dynamo.Cli.Streams;
+
+/// <summary>Sends calls to a node's DynamoDB port. The AWS SDK for DynamoDB lacks those of the Streams API.</summary>
+/// <param name="url">The endpoint.</param>
+/// <param name="access">The TLS settings.</param>
+/// <param name="terminal">Provides the access key in the environment. Without one, calls are not signed.</param>
+internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal terminal) : IDisposable
+{
+    private const string Algorithm = "AWS4-HMAC-SHA256", SignedHeaders = "host;x-amz-date;x-amz-target";
+
+    private readonly HttpClient _http = new(new SocketsHttpHandler
+    {
+        AllowAutoRedirect = false,
+        ConnectTimeout = TimeSpan.FromSeconds(5),
+        SslOptions = access.Tls(),
+        UseProxy = false,
+    })
+    {
+        Timeout = TimeSpan.FromSeconds(30),
+    };
+
+    /// <summary>The endpoint without any credentials or path.</summary>
+    public string Address { get; } = url.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
+
+    /// <summary>Sends a call once, and returns its response.</summary>
+    /// <exception cref="ApiException">The node has rejected the call.</exception>
+    /// <exception cref="CommandFailure">The node is unreachable or unavailable, or does not serve this API.</exception>
+    public async Task<JsonElement> Call(string target, JsonObject parameters, CancellationToken cancel)
+    {
+        var body = Encoding.UTF8.GetBytes(parameters.ToJsonString());
+        using var request = new HttpRequestMessage(HttpMethod.Post, Address);
+        request.Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/x-amz-json-1.0") } };
+        request.Headers.Add("X-Amz-Target", target);
+        Sign(request, target, body);
+        try
+        {
+            using var response = await _http.SendAsync(request, cancel);
+            return Read(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancel));
+        }
+        catch (Exception error) when (error is HttpRequestException or OperationCanceledException
+            && !cancel.IsCancellationRequested)
+        {
+            var reason = error.InnerException is AuthenticationException tls ? tls.Message : error.Message;
+            throw new CommandFailure(ExitCode.Unreachable, $"The DynamoDB API at {Address} does not respond: {reason}");
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private static JsonElement? TryParse(byte[] body)
+    {
+        try
+        {
+            var json = JsonElement.Parse(body, SdkItems.ParseOptions);
+            return json.ValueKind == JsonValueKind.Object ? json : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static string Hash(byte[] bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
+
+    private JsonElement Read(HttpStatusCode status, byte[] body)
+    {
+        var json = TryParse(body);
+        if (status == HttpStatusCode.OK && json is { } response) return response;
+        var code = Member("__type")?.Split('#')[^1];
+        var message = TerminalText.Escape(Member("message") ?? Member("Message") ?? $"The status is {(int)status}.");
+        if (status >= HttpStatusCode.InternalServerError || code is "ThrottlingException" or "LimitExceededException")
+            throw new CommandFailure(ExitCode.Unavailable, message);
+        if (code is not null) throw new ApiException(code, message);
+        throw new CommandFailure(
+            ExitCode.Failure,
+            $"{Address} does not serve the DynamoDB API. Name a node's DynamoDB port with --endpoint.");
+
+        string? Member(string name) => json is { } error ? JsonInput.Member(error, name)?.ToString() : null;
+    }
+
+    // AWS Signature Version 4. A node accepts any region.
+    private void Sign(HttpRequestMessage request, string target, byte[] body)
+    {
+        if (terminal.Variable("AWS_ACCESS_KEY_ID") is not { } id
+            || terminal.Variable("AWS_SECRET_ACCESS_KEY") is not { } secret) return;
+        var time = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        var scope = $"{time[..8]}/{TableDefinition.Region}/dynamodb/aws4_request";
+        var canonical = $"POST\n/\n\nhost:{url.Authority}\nx-amz-date:{time}\nx-amz-target:{target}\n\n"
+            + $"{SignedHeaders}\n{Hash(body)}";
+        var text = $"{Algorithm}\n{time}\n{scope}\n{Hash(Encoding.UTF8.GetBytes(canonical))}";
+        var signature = scope.Split('/').Append(text).Aggregate(
+            Encoding.UTF8.GetBytes($"AWS4{secret}"),
+            static (key, part) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(part)));
+        request.Headers.Add("X-Amz-Date", time);
+        request.Headers.TryAddWithoutValidation(
+            "Authorization",
+            $"{Algorithm} Credential={Uri.EscapeDataString(id)}/{scope}, SignedHeaders={SignedHeaders}, "
+            + $"Signature={Convert.ToHexStringLower(signature)}");
+    }
+}
