@@ -83,8 +83,12 @@ public sealed class TestCluster : IAsyncDisposable
     public static HttpRequestMessage Request(string url, string operation, string json) => new(HttpMethod.Post, url)
     {
         Content = new StringContent(json, new MediaTypeHeaderValue("application/x-amz-json-1.0")),
-        Headers = { { "X-Amz-Target", "DynamoDB_20120810." + operation } },
+        Headers = { { "X-Amz-Target", TargetOf(operation) } },
     };
+
+    /// <summary>Returns the <c>X-Amz-Target</c> of an operation, which need not exist.</summary>
+    public static string TargetOf(string operation) =>
+        ApiOperation.All.FirstOrDefault(known => known.Name == operation)?.Target ?? "DynamoDB_20120810." + operation;
 
     public async ValueTask DisposeAsync()
     {

@@ -22,7 +22,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         /// <summary>Nothing was written, because the item has changed or one of the writes has no time left.</summary>
         Retry,
 
-        /// <summary>The cluster has rejected the resulting value, which need not be the fault of every write.</summary>
+        /// <summary>The result is too large or invalid, which need not be the fault of every write.</summary>
         Split,
     }
 
@@ -52,20 +52,25 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         return true;
     }
 
-    // Returns the last change, or null if there is nothing to write.
-    private static ItemChange? Evaluate(List<PendingWrite> writes, TableDefinition table, Item? item, bool isBlind)
+    // Returns the changes to write.
+    private static List<ItemChange> Evaluate(List<PendingWrite> writes, TableDefinition table, Item? item, bool isBlind)
     {
-        ItemChange? last = null;
+        List<ItemChange> changes = [];
         foreach (var write in writes)
         {
             write.Evaluate(table, item);
             if (write.Change is not { } change || (!isBlind && change is { Old: null, New: null })) continue;
-            last = change;
+            changes.Add(change);
             item = change.New;
         }
 
-        return last;
+        return changes;
     }
+
+    // A stream shows each write, although only the last result is stored.
+    private static Capture? CaptureOf(TableDefinition table, List<ItemChange> changes) => table.Capture is not { } capture
+        ? null
+        : capture with { Steps = [.. changes[..^1].Select(static step => step.New is null ? null : StoredItem.ImageOf(step.New))] };
 
     // Writes that run out of time are reported and removed from the list.
     private async Task<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
@@ -96,13 +101,17 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         var isBlind = !writes.Exists(static write => write.NeedsRead);
         var old = isBlind ? null : await call.Items.Read(_key, call.Remaining).ConfigureAwait(false);
         var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
-        if (Evaluate(writes, table, old?.Item, isBlind) is not { } change) return Attempt.Ended;
+        var changes = Evaluate(writes, table, old?.Item, isBlind);
+        if (changes is not [.., var change]) return Attempt.Ended;
+        if (table.IsCapturing && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes && writes.Count > 1)
+            return Attempt.Split;
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
         var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
         var request = new ConsistentWriteRequest(_key, change.Encode(), condition, new() { Timeout = call.Remaining })
         {
             Context = old?.Context ?? default,
+            Capture = CaptureOf(table, changes),
             MayWriteTables = true,
         };
         switch (await call.Node.Execute(request).ConfigureAwait(false))

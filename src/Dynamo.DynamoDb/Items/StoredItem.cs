@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 ///   index terms | format (1 byte) | length of the extension | extension | attributes
 /// </code>
 /// The extension is written empty and skipped when read. It leaves room for data that must change atomically with the
-/// item, such as the change records of a stream.
+/// item.
 /// </remarks>
 /// <param name="Item">The attributes, including those of the key.</param>
 /// <param name="Context">The version that was read, for a compare-and-set.</param>
@@ -26,13 +26,31 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
     };
 
     /// <summary>Returns the value that stores an item, with the terms of the table's indexes.</summary>
-    public static Value Encode(TableDefinition table, Item item)
+    public static Value Encode(TableDefinition table, Item item) =>
+        IndexedValue.Create(IndexTerms.Of(table, item), ImageOf(item).Body.Span);
+
+    /// <summary>Returns the form of an item in a change log, which has no terms.</summary>
+    public static Value ImageOf(Item item)
     {
         var payload = new WireWriter(item.Bytes.Length + 16);
         payload.Byte(Format);
         payload.Bytes([]);
         payload.Raw(item.Bytes.Span);
-        return IndexedValue.Create(IndexTerms.Of(table, item), payload.Written);
+        return new Value { Body = payload.WrittenMemory };
+    }
+
+    /// <summary>Works like <see cref="Decode"/>, but returns null for no value and for a corrupt one.</summary>
+    public static Item? TryDecode(Value? value)
+    {
+        try
+        {
+            // Attributes are decoded on demand, so only their use shows damage.
+            return value is not null && Decode(value) is { Size: >= 0 } item ? item : null;
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Returns the attributes in a value, without copying them.</summary>

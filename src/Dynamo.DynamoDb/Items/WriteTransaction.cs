@@ -109,7 +109,11 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         var kind = IsCheck(index) ? ActionKind.Check : change.New is null ? ActionKind.Delete : ActionKind.Put;
         var condition = NeedsRead(writes[index]) ? WriteCondition.Unchanged : WriteCondition.None;
         var value = kind == ActionKind.Put ? change.Encode() : null;
-        return new TransactionAction(writes[index].Key, kind, condition, value) { Context = old?.Context ?? default };
+        return new TransactionAction(writes[index].Key, kind, condition, value)
+        {
+            Context = old?.Context ?? default,
+            Log = change.Table.Capture?.Log,
+        };
     }
 
     private ApiException Conflict(Canceled canceled)

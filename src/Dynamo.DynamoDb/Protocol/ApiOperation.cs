@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>An operation of the DynamoDB API, with the permission that it requires.</summary>
 internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall, Task> Run)
 {
-    private const string TargetPrefix = "DynamoDB_20120810.";
+    private const string TargetPrefix = "DynamoDB_20120810.", StreamsPrefix = "DynamoDBStreams_20120810.";
 
     /// <summary>All supported operations.</summary>
     public static IReadOnlyList<ApiOperation> All { get; } =
@@ -35,10 +35,25 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         PerTable("BatchExecuteStatement", Right.Read, StatementBatch.BatchExecuteStatement),
         PerTable("ExecuteTransaction", Right.Read, StatementOperations.ExecuteTransaction),
         PerTable("DescribeLimits", Right.Read, DescribeLimits),
+        PerTable("UpdateContinuousBackups", Right.Administer, RecoveryOperations.UpdateContinuousBackups),
+        PerTable("DescribeContinuousBackups", Right.Read, RecoveryOperations.DescribeContinuousBackups),
+        PerTable("RestoreTableToPointInTime", Right.Administer, RecoveryOperations.RestoreTableToPointInTime),
+        PerTable("RestoreTableFromBackup", Right.Administer, RecoveryOperations.RestoreTableFromBackup),
+        PerTable("CreateBackup", Right.Administer, BackupOperations.CreateBackup),
+        PerTable("DescribeBackup", Right.Read, BackupOperations.DescribeBackup),
+        PerTable("ListBackups", Right.Read, BackupOperations.ListBackups),
+        PerTable("DeleteBackup", Right.Administer, BackupOperations.DeleteBackup),
+        OfStreams("ListStreams", StreamOperations.ListStreams),
+        OfStreams("DescribeStream", StreamOperations.DescribeStream),
+        OfStreams("GetShardIterator", StreamOperations.GetShardIterator),
+        OfStreams("GetRecords", StreamOperations.GetRecords),
     ];
 
     private static readonly FrozenDictionary<string, ApiOperation> ByTarget =
-        All.ToFrozenDictionary(static operation => TargetPrefix + operation.Name, StringComparer.Ordinal);
+        All.ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal);
+
+    /// <summary>The operation's <c>X-Amz-Target</c> header.</summary>
+    public string Target { get; private init; } = TargetPrefix + Name;
 
     /// <summary>Whether a successful response has a body.</summary>
     /// <remarks>The .NET SDK reads none for an operation without output, so even <c>{}</c> fails its checksum.</remarks>
@@ -60,7 +75,7 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         {
             "" => "The request has no X-Amz-Target header to name its operation.",
             { Length: > 128 } => "The X-Amz-Target header does not name an operation.",
-            _ when FeatureOf(target, name) is { } feature =>
+            _ when FeatureOf(name) is { } feature =>
                 $"{name} is not supported: Dynamo.Akka does not implement {feature}.",
             _ => $"The operation {target} is unknown or not supported.",
         };
@@ -70,14 +85,16 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
     private static ApiOperation PerTable(string name, Right permission, Func<ApiCall, Task> run) =>
         new(name, permission, run) { ChecksTables = true };
 
-    private static string? FeatureOf(string target, string name)
+    private static ApiOperation OfStreams(string name, Func<ApiCall, Task> run) =>
+        PerTable(name, Right.Read, run) with { Target = StreamsPrefix + name };
+
+    private static string? FeatureOf(string name)
     {
         bool Mentions(string word) => name.Contains(word, StringComparison.Ordinal);
-        if (target.StartsWith("DynamoDBStreams_", StringComparison.Ordinal) || Mentions("Kinesis")) return "streams";
+        if (Mentions("Kinesis")) return "Kinesis destinations; read the table's stream instead";
         if (Mentions("Vector")) return "vector search";
         if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
         if (Mentions("GlobalTable") || Mentions("Replica")) return "global tables";
-        if (Mentions("Backup") || Mentions("Restore")) return "DynamoDB's backups; use 'dynamo backup'";
         if (Mentions("Export") || Mentions("Import")) return "exports and imports through S3; use 'dynamo copy'";
         if (Mentions("Endpoints")) return "endpoint discovery; configure the endpoint in the client";
         return null;

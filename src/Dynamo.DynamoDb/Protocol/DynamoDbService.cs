@@ -16,7 +16,8 @@ internal sealed class DynamoDbService
         RequestTimeout = requestTimeout;
         Catalog = new Catalog(node, time);
         Items = new ItemStore(node, time);
-        Sweeper = new Sweeper(node, Catalog, time, Warn);
+        Histories = new Histories(new SweepStore(node), Catalog, time, requestTimeout);
+        Sweeper = new Sweeper(this, Warn);
     }
 
     public INodePort Node { get; }
@@ -26,7 +27,12 @@ internal sealed class DynamoDbService
     /// <summary>The time that one call may take.</summary>
     public TimeSpan RequestTimeout { get; }
 
+    /// <summary>The time for which a stream's records can be read.</summary>
+    public TimeSpan StreamRetention { get; init; } = TimeSpan.FromHours(24);
+
     public Catalog Catalog { get; }
+
+    public Histories Histories { get; }
 
     public ItemStore Items { get; }
 

@@ -87,6 +87,15 @@ internal sealed partial class RequestReader
         return CheckRange(name, element.TryGetInt64(out var whole) ? whole : (long)element.GetDouble(), min, max);
     }
 
+    /// <summary>Returns a time that is given as seconds since the Unix epoch, rounded to a microsecond.</summary>
+    public DateTimeOffset? Time(string name)
+    {
+        if (Element(name, JsonValueKind.Number) is not { } element) return null;
+        return element.TryGetDecimal(out var seconds) && seconds >= 0 && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+            ? DateTimeOffset.UnixEpoch.AddTicks((long)Math.Round(seconds * 1_000_000) * TimeSpan.TicksPerMicrosecond)
+            : throw ApiException.InvalidParameter($"{name} must be a time in seconds since 1970");
+    }
+
     /// <summary>Returns a number of capacity units, which web forms send as a string such as <c>"3"</c>.</summary>
     public long? Capacity(string name, long min) =>
         Element(name) is { ValueKind: JsonValueKind.String } text

@@ -43,7 +43,7 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         {
             var page = await Candidates.Find(store.Node, range, PageSize, SweepStore.Timeout).ConfigureAwait(false);
             await SweepStore.ForEach(page.Places, place => Delete(table, ttl, place), cancel).ConfigureAwait(false);
-            if (page.Last || !await IsEnabled(table, ttl).ConfigureAwait(false)) return;
+            if (page.Last || await IfEnabled(table, ttl).ConfigureAwait(false) is null) return;
             if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false)) return;
             range = range with { After = page.Places[^1] };
         }
@@ -56,20 +56,15 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         if (await store.Read(key).ConfigureAwait(false) is not { } found
             || store.CorruptItems.Decode(table, new KeyedValue(key, found)) is not { } item
             || IndexTerms.ExpiryOf(ttl, item) != IndexTerms.ExpiryOf(candidate.Term.Span)
-            || !await IsEnabled(table, ttl).ConfigureAwait(false)) return;
-        await store.CompareAndSet(key, found.Context, null).ConfigureAwait(false);
+            || await IfEnabled(table, ttl).ConfigureAwait(false) is not { } current) return;
+        var capture = current.Capture is { } plain ? plain with { IsExpiry = true } : null;
+        await store.CompareAndSet(key, found.Context, null, capture: capture).ConfigureAwait(false);
     }
 
-    private async Task<bool> IsEnabled(TableDefinition table, TimeToLiveDefinition ttl)
-    {
-        try
-        {
-            var current = await catalog.Get(table.Name).ConfigureAwait(false);
-            return current.Id == table.Id && current.TimeToLive == ttl;
-        }
-        catch (ApiException missing) when (missing.Code == ApiException.ResourceNotFound().Code)
-        {
-            return false;
-        }
-    }
+    // Returns the current definition if it still has the setting.
+    private async Task<TableDefinition?> IfEnabled(TableDefinition table, TimeToLiveDefinition ttl) =>
+        await catalog.TryGet(table.Name).ConfigureAwait(false) is { } current && current.Id == table.Id
+        && current.TimeToLive == ttl
+            ? current
+            : null;
 }

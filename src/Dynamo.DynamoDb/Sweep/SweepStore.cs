@@ -35,12 +35,15 @@ internal sealed class SweepStore(INodePort node)
     /// <param name="expected">The context of the expected version, or empty if the key must have no value.</param>
     /// <param name="value">The new value, or null to delete the key.</param>
     /// <param name="ttl">The value's time to live, or null for none.</param>
-    public async Task<Stored?> CompareAndSet(Key key, ReadOnlyMemory<byte> expected, Value? value, TimeSpan? ttl = null)
+    /// <param name="capture">The instruction to record the write in a change log, or null.</param>
+    public async Task<Stored?> CompareAndSet(
+        Key key, ReadOnlyMemory<byte> expected, Value? value, TimeSpan? ttl = null, Capture? capture = null)
     {
         var options = new PutOptions { Timeout = Timeout, Ttl = ttl };
         var request = new ConsistentWriteRequest(key, value, WriteCondition.Unchanged, options)
         {
             Context = expected,
+            Capture = capture,
             MayWriteTables = true,
         };
         var outcome = await Execute(request).ConfigureAwait(false);
@@ -68,10 +71,10 @@ internal sealed class SweepStore(INodePort node)
             : null;
 
     /// <summary>Reads a page of a table's items.</summary>
-    public async Task<ScanPage> Scan(string bucket, ScanCursor from)
+    public async Task<ScanPage> Scan(string bucket, ScanCursor from, bool abortsUncaptured = false)
     {
         var last = new PartitionId(node.Ring.PartitionCount - 1);
-        var request = new ScanRequest(bucket, from, last, PageSize) { Timeout = Timeout };
+        var request = new ScanRequest(bucket, from, last, PageSize) { Timeout = Timeout, AbortsUncaptured = abortsUncaptured };
         var outcome = await Execute(request).ConfigureAwait(false);
         return outcome as ScanPage ?? throw ApiException.From(outcome);
     }
@@ -82,7 +85,8 @@ internal sealed class SweepStore(INodePort node)
             items, new ParallelOptions { MaxDegreeOfParallelism = ParallelWrites, CancellationToken = cancel },
             (item, _) => new ValueTask(change(item)));
 
-    private Task<Outcome> Execute(ClientRequest request)
+    /// <summary>Executes a request that does not count as a client's.</summary>
+    public Task<Outcome> Execute(ClientRequest request)
     {
         node.Telemetry()?.Clients.OnSweepRequest();
         return node.Execute(request);

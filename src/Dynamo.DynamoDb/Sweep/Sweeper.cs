@@ -3,7 +3,7 @@ using System.Threading.Channels;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>A node's background work on tables: index backfill, statistics, time to live, and purging.</summary>
+/// <summary>A node's background work on tables: indexes, statistics, time to live, history, restores and purging.</summary>
 /// <remarks>
 /// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a
 /// position on the ring, so it does not matter which nodes are up. Without the tables' type, a poll sends nothing.
@@ -14,9 +14,13 @@ internal sealed class Sweeper
     private static readonly TimeSpan ExpiryCheckEvery = TimeSpan.FromSeconds(30), MaxRest = PollDuringBackfill;
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1), StopTimeout = TimeSpan.FromSeconds(1);
 
+    // A deleted table's stream does not grow, so it needs less attention.
+    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromMinutes(1), ArchiveCheckEvery = TimeSpan.FromMinutes(10);
+
     // A poll reads every table's definition, so with more tables than this, polls become rarer in proportion.
     private const double TablesPerPoll = 250;
 
+    private readonly DynamoDbService _service;
     private readonly Catalog _catalog;
     private readonly TimeProvider _time;
     private readonly Action<string> _warn;
@@ -26,16 +30,18 @@ internal sealed class Sweeper
     private readonly ConcurrentDictionary<(SweepTask Task, string TableId), Job> _jobs = [];
 
     // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
-    private readonly SemaphoreSlim[] _slots = [new(4), new(2), new(2), new(2)];
-    private TimeSpan _nextPurgePoll;
+    private readonly SemaphoreSlim[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2)];
+    private IReadOnlyList<TableDefinition> _archive = [];
+    private TimeSpan _nextPurgePoll, _nextArchivePoll;
 
-    public Sweeper(INodePort node, Catalog catalog, TimeProvider time, Action<string> warn)
+    public Sweeper(DynamoDbService service, Action<string> warn)
     {
-        _catalog = catalog;
-        _time = time;
+        _service = service;
+        _catalog = service.Catalog;
+        _time = service.Time;
         _warn = warn;
-        _store = new SweepStore(node) { CorruptItems = new CorruptItems(time, warn) };
-        _startedAt = time.GetTimestamp();
+        _store = new SweepStore(service.Node) { CorruptItems = new CorruptItems(_time, warn) };
+        _startedAt = _time.GetTimestamp();
     }
 
     private enum SweepTask
@@ -44,6 +50,9 @@ internal sealed class Sweeper
         Statistics,
         Expiry,
         Purge,
+        Capture,
+        History,
+        Copy,
     }
 
     private TimeSpan Uptime => _time.GetElapsedTime(_startedAt);
@@ -84,7 +93,8 @@ internal sealed class Sweeper
         Task woken = _wakes.Reader.ReadAsync(either.Token).AsTask();
         await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (woken.IsCompletedSuccessfully)
-            foreach (var job in _jobs.Values) job.NotBefore = TimeSpan.Zero;
+            foreach (var (key, job) in _jobs)
+                if (key.Task != SweepTask.History) job.NotBefore = TimeSpan.Zero;
         return !cancel.IsCancellationRequested;
     }
 
@@ -92,11 +102,18 @@ internal sealed class Sweeper
     private async Task<TimeSpan> Poll(CancellationToken cancel)
     {
         var tables = (await _catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting).ToList();
-        ForgetJobs(tables.Select(static table => table.Id), isPurge: false);
+        if (Uptime >= _nextArchivePoll)
+        {
+            _archive = await _catalog.ListArchive().ConfigureAwait(false);
+            _nextArchivePoll = Uptime + (PollEvery * (int)(_archive.Count / TablesPerPoll));
+        }
+
+        ForgetJobs(tables.Concat(_archive).Select(static table => table.Filling?.Id ?? table.Id), isPurge: false);
+        foreach (var table in tables.Concat(_archive)) StartHistoryTasks(table, cancel);
         if (tables.Count > 0)
         {
             var states = await _store.ReadStates().ConfigureAwait(false);
-            foreach (var table in tables)
+            foreach (var table in tables.Where(static table => table.IsServing))
                 StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
         }
 
@@ -142,6 +159,27 @@ internal sealed class Sweeper
             Start(SweepTask.Expiry, table.Id, table.Name, job => Expire(job, table, ttl, cancel), cancel);
     }
 
+    private void StartHistoryTasks(TableDefinition table, CancellationToken cancel)
+    {
+        if (table.Filling is { } copy)
+            Start(SweepTask.Copy, copy.Id, table.Name, _ => TableCopy.Run(_service, _store, table, cancel), cancel);
+        if (table is { IsCapturing: true, History.CompleteAt: null })
+            Start(SweepTask.Capture, table.Id, table.Name, _ => _service.Histories.Complete(table, cancel), cancel);
+        if (table.History is null && table.KeepsItems && table.Holds.IsEmpty) return;
+
+        // A change of what the table keeps takes effect at once. Otherwise the nodes take turns.
+        var uses = (table.History?.RecoveryDays, table.History?.Streams.Length, table.Holds.Length, table.KeepsItems);
+        if (_jobs.TryGetValue((SweepTask.History, table.Id), out var known) && !uses.Equals(known.Subject))
+            known.NotBefore = TimeSpan.Zero;
+        Start(SweepTask.History, table.Id, table.Name, async job =>
+        {
+            await new HistoryMaintenance(_service, _store).Run(table, cancel).ConfigureAwait(false);
+            var interval = !table.KeepsItems && table.History?.Streams is [_, ..] ? ArchiveCheckEvery : CheckpointEvery;
+            job.NotBefore = Uptime + (interval * _service.Node.Ring.Nodes.Length * (0.5 + Random.Shared.NextDouble()));
+            job.Subject = uses;
+        }, cancel);
+    }
+
     private async Task Expire(Job job, TableDefinition table, TimeToLiveDefinition ttl, CancellationToken cancel)
     {
         var dueAt = await new ItemExpiry(_store, _catalog, _time).Run(table, ttl, cancel).ConfigureAwait(false);
@@ -156,6 +194,8 @@ internal sealed class Sweeper
             SweepTask.Backfill => $"Indexing the table {name}",
             SweepTask.Statistics => $"Checking the table {name}",
             SweepTask.Expiry => $"Deleting the expired items of the table {name}",
+            SweepTask.Capture or SweepTask.History => $"Maintaining the history of the table {name}",
+            SweepTask.Copy => $"A backup or restore of the table {name}",
             _ => $"Purging the deleted table with the id {name}",
         }));
         if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
@@ -189,7 +229,9 @@ internal sealed class Sweeper
             if (cancel.IsCancellationRequested || job.HasWarned
                 || (failure is ApiException && Uptime - job.FailingSince < WarnAfter)) return;
             job.HasWarned = true;
-            _warn($"{job.Description} has failed, and will be retried: {failure.Message}");
+            _warn(failure is CopyImpossibleException
+                ? $"{job.Description} has failed. {failure.Message}"
+                : $"{job.Description} has failed, and will be retried: {failure.Message}");
         }
     }
 
@@ -201,6 +243,9 @@ internal sealed class Sweeper
         public Task Running { get; set; } = Task.CompletedTask;
 
         public TimeSpan NotBefore { get; set; }
+
+        /// <summary>The state for which <see cref="NotBefore"/> was set, or null.</summary>
+        public object? Subject { get; set; }
 
         public TimeSpan? FailingSince { get; set; }
 

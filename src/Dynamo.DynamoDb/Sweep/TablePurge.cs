@@ -56,5 +56,5 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
 
     private async Task<bool> IsStillDeleted(DeletedTable table) =>
         await store.Read(TableType.DeletedKey(table.Id)).ConfigureAwait(false) is not null
-        && (await catalog.List().ConfigureAwait(false)).All(defined => defined.Id != table.Id);
+        && !(await catalog.ListKeptIds().ConfigureAwait(false)).Contains(table.Id);
 }

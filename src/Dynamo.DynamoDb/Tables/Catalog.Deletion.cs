@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 
 // The deletion of a table. Each step is idempotent, and any node can take the next one.
 //
-//   active --DeleteTable--> deleting --no cache has it--> id listed for purging --> definition removed
+//   active --DeleteTable--> deleting --no cache has it--> history archived --> id listed for purging --> definition removed
 internal sealed partial class Catalog
 {
     // The ids of the tables whose deletion is being completed in the background.
@@ -15,7 +15,7 @@ internal sealed partial class Catalog
     /// <summary>Deletes a table, and returns its last definition once no node serves it any longer.</summary>
     public async Task<TableDefinition> Delete(string name)
     {
-        var table = await TryUpdate(name, static table => table.IsDeletionProtected
+        var table = await TryUpdate(TableType.CatalogKey(name), static table => table.IsDeletionProtected
             ? throw ApiException.Validation(
                 "Resource cannot be deleted as it is currently protected against deletion. "
                 + "Disable deletion protection first.")
@@ -25,14 +25,22 @@ internal sealed partial class Catalog
     }
 
     /// <summary>Returns the deleted tables whose items may be purged.</summary>
-    /// <remarks>It leaves out an id that has a definition, because a copy can bring a table back.</remarks>
+    /// <remarks>It leaves out the ids that are still needed: a copy can bring a table back, and so can a restore.</remarks>
     public async Task<IReadOnlyList<DeletedTable>> ListDeleted()
     {
         var rows = await ReadRange(TableType.DeletedKey(""), SortRange.All, int.MaxValue).ConfigureAwait(false);
         if (rows.Count == 0) return [];
-        var defined = (await List().ConfigureAwait(false)).Select(static table => table.Id).ToHashSet();
-        return [.. rows.Select(DeletedTable.Of).Where(table => !defined.Contains(table.Id))];
+        var kept = await ListKeptIds().ConfigureAwait(false);
+        return [.. rows.Select(DeletedTable.Of).Where(table => !kept.Contains(table.Id))];
     }
+
+    /// <summary>Returns the ids of the tables and backups whose items must not be purged.</summary>
+    public async Task<HashSet<string>> ListKeptIds() =>
+        [.. (await ListAll().ConfigureAwait(false)).Where(static table => table.KeepsItems).Select(static table => table.Id)];
+
+    /// <summary>Has the sweep purge a bucket once no definition keeps it.</summary>
+    public Task ListForPurging(string id) =>
+        Overwrite(TableType.DeletedKey(id), new DeletedTable(id, _clock.GetUtcNow()).Encode());
 
     // The name stays taken while a cache has the table. Otherwise a node could acknowledge a write to a new table
     // with this name, and store it in the bucket of the old one.
@@ -40,12 +48,12 @@ internal sealed partial class Catalog
     {
         await Settle(table.Name).ConfigureAwait(false);
         var key = TableType.CatalogKey(table.Name);
-        while (await ReadEntry(table.Name).ConfigureAwait(false) is { Table.IsDeleting: true } entry
+        while (await ReadEntry(key).ConfigureAwait(false) is { Table.IsDeleting: true } entry
             && entry.Table.Id == table.Id)
         {
-            // The id is listed first, so that a crash between the two writes cannot leave the items behind.
-            await Overwrite(TableType.DeletedKey(table.Id), new DeletedTable(table.Id, _clock.GetUtcNow()).Encode())
-                .ConfigureAwait(false);
+            // The definition goes last, so that a crash between the writes cannot leave the items behind.
+            await ArchiveIfNeeded(entry.Table).ConfigureAwait(false);
+            await ListForPurging(table.Id).ConfigureAwait(false);
             if (await TryWrite(key, entry.Found, null).ConfigureAwait(false)) return;
         }
     }

@@ -36,6 +36,9 @@ internal sealed partial class Catalog
     public async ValueTask<TableDefinition> Get(string name) =>
         await _cache.Get(name).ConfigureAwait(false) ?? throw ApiException.ResourceNotFound();
 
+    /// <summary>Works like <see cref="Get(string)"/>, but returns null instead of throwing if there is no such table.</summary>
+    public ValueTask<TableDefinition?> TryGet(string name) => _cache.Get(name);
+
     /// <summary>Returns a table and one of its indexes; throws unless the index can be read.</summary>
     public async ValueTask<(TableDefinition Table, IndexDefinition Index)> Get(string name, string indexName)
     {
@@ -53,9 +56,9 @@ internal sealed partial class Catalog
     }
 
     /// <summary>Returns a table's current definition, even if it is being deleted, or null if there is none.</summary>
-    public async Task<TableDefinition?> Read(string name) => (await ReadEntry(name).ConfigureAwait(false))?.Table;
+    public Task<TableDefinition?> Read(string name) => Read(TableType.CatalogKey(name));
 
-    /// <summary>Works like <see cref="Read"/>, but throws if there is no definition.</summary>
+    /// <summary>Works like <see cref="Read(string)"/>, but throws if there is no definition.</summary>
     public async Task<TableDefinition> Describe(string name) =>
         await Read(name).ConfigureAwait(false) ?? throw TableNotFound(name);
 
@@ -73,16 +76,23 @@ internal sealed partial class Catalog
     /// <summary>Adds a table. The tables' bucket type must exist; see <see cref="TryCreateType"/>.</summary>
     public async Task Create(TableDefinition table)
     {
+        if (!await TryCreate(table).ConfigureAwait(false))
+            throw ApiException.ResourceInUse($"Table already exists: {table.Name}");
+    }
+
+    /// <summary>Works like <see cref="Create"/>, but returns false if the name is taken.</summary>
+    public async Task<bool> TryCreate(TableDefinition table)
+    {
         while (!await TryWrite(TableType.CatalogKey(table.Name), null, TableCodec.Encode(table)).ConfigureAwait(false))
         {
             // Each repetition follows the deletion of another table with this name.
             var existing = await Read(table.Name).ConfigureAwait(false);
-            if (existing is { IsDeleting: false })
-                throw ApiException.ResourceInUse($"Table already exists: {table.Name}");
+            if (existing is { IsDeleting: false }) return false;
             if (existing is not null) await FinishDeletion(existing).ConfigureAwait(false);
         }
 
         _cache.Remove(table.Name);
+        return true;
     }
 
     /// <summary>Creates the tables' bucket type unless it exists. Returns null, or the outcome of a failure.</summary>
@@ -99,15 +109,14 @@ internal sealed partial class Catalog
     /// <param name="name">The table's name.</param>
     /// <param name="change">The change, which may throw. It is called again after a concurrent change.</param>
     public async Task<TableDefinition> Update(string name, Func<TableDefinition, TableDefinition> change) =>
-        await TryUpdate(name, table => table.IsDeleting
-            ? throw ApiException.ResourceInUse(
-                $"Attempt to change a resource which is still in use: Table is being deleted: {name}")
-            : change(table)).ConfigureAwait(false)
+        await TryUpdate(TableType.CatalogKey(name), table => table.IsServing ? change(table) : throw ApiException.ResourceInUse(
+            "Attempt to change a resource which is still in use: "
+            + $"Table is being {(table.IsDeleting ? "deleted" : "created")}: {name}")).ConfigureAwait(false)
         ?? throw TableNotFound(name);
 
     /// <summary>Makes a backfilled index readable. Does nothing if the table or the index no longer exists.</summary>
-    public Task ActivateIndex(TableDefinition table, int indexId) => TryUpdate(table.Name, current =>
-        current.Id == table.Id && current.Indexes.FirstOrDefault(index => index.Id == indexId) is { } backfilled
+    public Task ActivateIndex(TableDefinition table, int indexId) => TryChange(table, current =>
+        current.Indexes.FirstOrDefault(index => index.Id == indexId) is { } backfilled
             ? current.WithChanged(backfilled with { IsBackfilling = false })
             : current);
 
@@ -120,29 +129,29 @@ internal sealed partial class Catalog
         return _node.Telemetry()?.Invalidations.Invalidate(name, _node.View(), expiry) ?? expiry;
     }
 
-    private static ApiException TableNotFound(string name) =>
+    public static ApiException TableNotFound(string name) =>
         ApiException.ResourceNotFound($"Requested resource not found: Table: {name} not found");
 
     // Every failed attempt means that another change has succeeded.
-    private async Task<TableDefinition?> TryUpdate(string name, Func<TableDefinition, TableDefinition> change)
+    private async Task<TableDefinition?> TryUpdate(Key key, Func<TableDefinition, TableDefinition> change)
     {
-        while (await ReadEntry(name).ConfigureAwait(false) is { } entry)
+        while (await ReadEntry(key).ConfigureAwait(false) is { } entry)
         {
-            var changed = change(entry.Table);
+            var changed = change(entry.Table).Following(entry.Table);
             var value = TableCodec.Encode(changed);
             if (!value.Equals(entry.Found.Siblings[0].Value)
-                && !await TryWrite(TableType.CatalogKey(name), entry.Found, value).ConfigureAwait(false)) continue;
-            _cache.Remove(name);
+                && !await TryWrite(key, entry.Found, value).ConfigureAwait(false)) continue;
+            _cache.Remove(changed.Name);
             return changed;
         }
 
         return null;
     }
 
-    private async Task<Entry?> ReadEntry(string name)
+    private async Task<Entry?> ReadEntry(Key key)
     {
         if (!await MayHaveTables().ConfigureAwait(false)) return null;
-        var request = new GetRequest(TableType.CatalogKey(name), GetOptions.None);
+        var request = new GetRequest(key, GetOptions.None);
         return await _node.Execute(request).ConfigureAwait(false) switch
         {
             Found found => Decode(found),

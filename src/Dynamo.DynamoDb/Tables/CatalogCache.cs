@@ -23,7 +23,7 @@ internal sealed class CatalogCache(
     // The latest read of each table that is still in flight.
     private readonly ConcurrentDictionary<string, PendingRead> _pending = new(StringComparer.Ordinal);
 
-    /// <summary>Returns a recent definition of a table, or null if it does not exist or is being deleted.</summary>
+    /// <summary>Returns a recent definition of a table, or null if it does not exist or does not serve requests.</summary>
     public ValueTask<TableDefinition?> Get(string name)
     {
         var now = Now(name);
@@ -39,7 +39,7 @@ internal sealed class CatalogCache(
     public async Task<TableDefinition?> Reload(string name)
     {
         var readAt = Now(name);
-        if (await ReadShared(name, readAt).ConfigureAwait(false) is not { IsDeleting: false } table)
+        if (await ReadShared(name, readAt).ConfigureAwait(false) is not { IsServing: true } table)
         {
             Remove(name);
             return null;
@@ -80,7 +80,7 @@ internal sealed class CatalogCache(
     {
         if (_pending.TryGetValue(name, out var pending) && !pending.Response.IsCompleted
             && IsUsable(pending.ReadAt, now)
-            && await pending.Response.ConfigureAwait(false) is { IsDeleting: false } table) return table;
+            && await pending.Response.ConfigureAwait(false) is { IsServing: true } table) return table;
         return await Reload(name).ConfigureAwait(false);
     }
 

@@ -12,7 +12,22 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal static class TableCodec
 {
-    private const int Format = 1;
+    // The second format has members for streams, backups or restores, and needs protocol level 8.
+    private const int Format = 1, FormatWithHistory = 2;
+
+    private static readonly JsonSerializerOptions Options = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    /// <summary>Returns the JSON of a part of a table's history.</summary>
+    public static byte[] Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
+
+    /// <summary>Reads the result of <see cref="Serialize"/>.</summary>
+    public static T Deserialize<T>(string json) =>
+        JsonSerializer.Deserialize<T>(json, Options) ?? throw new FormatException("A member is null.");
 
     /// <summary>Returns a definition's stored value. Equal definitions have equal values.</summary>
     public static Value Encode(TableDefinition table)
@@ -29,8 +44,8 @@ internal static class TableCodec
         {
             using var document = JsonDocument.Parse(value.Body);
             var format = document.RootElement.GetProperty("format").GetInt32();
-            return format == Format ? ReadTable(document.RootElement) : throw ApiException.Internal(
-                $"A table definition has format {format}, but this version reads only {Format}. Upgrade this node.");
+            return format is Format or FormatWithHistory ? ReadTable(document.RootElement) : throw ApiException.Internal(
+                $"A table definition has format {format}, but this version reads up to {FormatWithHistory}. Upgrade this node.");
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException
             or FormatException or ArgumentException)
@@ -42,7 +57,8 @@ internal static class TableCodec
     private static void Write(Utf8JsonWriter json, TableDefinition table)
     {
         json.WriteStartObject();
-        json.WriteNumber("format", Format);
+        json.WriteNumber(
+            "format", table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true } ? Format : FormatWithHistory);
         json.WriteString("name", table.Name);
         json.WriteString("id", table.Id);
         json.WriteString("created_at", table.CreatedAt);
@@ -66,8 +82,22 @@ internal static class TableCodec
         json.WriteString("table_class", table.Settings.TableClass);
         json.WriteString("kms_key", table.Settings.KmsKey);
         Write(json, table.Settings.Throughput);
+        WriteOptional(json, "history", table.History);
+        WriteOptional(json, "archived", table.Archived);
+        WriteOptional(json, "filling", table.Filling);
+        WriteOptional(json, "holds", table.Holds.IsEmpty ? null : table.Holds.ToArray());
         json.WriteEndObject();
     }
+
+    private static void WriteOptional<T>(Utf8JsonWriter json, string name, T? value)
+    {
+        if (value is null) return;
+        json.WritePropertyName(name);
+        JsonSerializer.Serialize(json, value, Options);
+    }
+
+    private static T? ReadOptional<T>(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var member) ? member.Deserialize<T>(Options) : default;
 
     private static TableDefinition ReadTable(JsonElement json)
     {
@@ -86,6 +116,10 @@ internal static class TableCodec
                 : null,
             Tags = json.GetProperty("tags").EnumerateObject().ToImmutableSortedDictionary(
                 static tag => tag.Name, static tag => Text(tag.Value), StringComparer.Ordinal),
+            History = ReadOptional<TableHistory>(json, "history"),
+            Archived = ReadOptional<ArchiveEntry>(json, "archived"),
+            Filling = ReadOptional<CopyJob>(json, "filling"),
+            Holds = [.. ReadOptional<CopyHold[]>(json, "holds") ?? []],
             Settings = new TableSettings
             {
                 IsOnDemand = json.GetProperty("on_demand").GetBoolean(),

@@ -6,7 +6,10 @@ namespace Dynamo.DynamoDb;
 internal static class TableCreation
 {
     /// <summary>Returns the definition that a request describes, with a new id.</summary>
-    public static TableDefinition Read(RequestReader request)
+    public static TableDefinition Read(RequestReader request) => Read(request, out _);
+
+    /// <summary>Works like <see cref="Read(RequestReader)"/>, and also returns the stream's view type, or null.</summary>
+    public static TableDefinition Read(RequestReader request, out string? viewType)
     {
         var name = TableOperations.ReadName(request);
         var definitions = KeySchema.ReadDefinitions(request.RequiredStructures("AttributeDefinitions"));
@@ -16,8 +19,10 @@ internal static class TableCreation
         var global = ReadIndexes(request, "GlobalSecondaryIndexes", isLocal: false);
         var tags = TagOperations.ReadTags(request.Structures("Tags") ?? []);
         var isProtected = request.Boolean("DeletionProtectionEnabled") ?? false;
+        var stream = StreamRequest.Read(request);
         UnsupportedParameters.Check(request);
 
+        viewType = stream?.EnabledViewType();
         KeySchema.CheckDistinct(definitions);
         if (schema.Names.Count > definitions.Length)
             throw ApiException.Validation("Invalid KeySchema: Some index key attribute have no definition");
@@ -38,7 +43,7 @@ internal static class TableCreation
         return TagOperations.WithTags(table, tags);
     }
 
-    private static IndexRequest[]? ReadIndexes(RequestReader request, string name, bool isLocal) =>
+    public static IndexRequest[]? ReadIndexes(RequestReader request, string name, bool isLocal) =>
         request.Structures(name)?.Select(index => IndexRequest.Read(index, isLocal)).ToArray();
 
     private static void CheckAllUsed(TableDefinition table, ImmutableArray<KeyAttribute> definitions)
@@ -56,7 +61,7 @@ internal static class TableCreation
 }
 
 /// <summary>The parameters of CreateTable and UpdateTable that request features which are not implemented.</summary>
-/// <remarks>Ignoring them would leave an application without the events, replicas or rules it relies on.</remarks>
+/// <remarks>Ignoring them would leave an application without the replicas or rules it relies on.</remarks>
 internal static class UnsupportedParameters
 {
     private static readonly string[] OfGlobalTables =
@@ -68,17 +73,13 @@ internal static class UnsupportedParameters
     /// <summary>Throws the request's constraint violations, or else the error for an unsupported parameter.</summary>
     public static void Check(RequestReader request)
     {
-        var stream = request.Structure("StreamSpecification");
-        _ = stream?.Enum("StreamViewType", "KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES");
-        var enablesStream = stream?.RequiredBoolean("StreamEnabled") == true;
         request.ThrowIfInvalid();
-        if (enablesStream) throw Unsupported("StreamSpecification", "streams");
         if (request.String("ResourcePolicy") is { Length: > 0 }) throw Unsupported("ResourcePolicy", "IAM policies");
         foreach (var name in OfGlobalTables)
             if (request.Has(name)) throw Unsupported(name, "global tables");
         if (request.Boolean("DisassociationProtectionEnabled") == true)
             throw Unsupported("DisassociationProtectionEnabled", "global tables");
-        foreach (var name in (string[])["VectorIndexes", "VectorIndexUpdates"])
+        foreach (var name in (string[])["VectorIndexes", "VectorIndexUpdates", "VectorIndexOverride"])
             if (request.List(name)?.GetArrayLength() > 0) throw Unsupported(name, "vector search");
     }
 

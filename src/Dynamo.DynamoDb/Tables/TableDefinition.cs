@@ -15,11 +15,11 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The region in every ARN.</summary>
     public const string Region = "us-east-1";
 
-    /// <summary>The table's id. It cannot change, because <see cref="Bucket"/> is derived from it.</summary>
-    public string Id { get; } = Id;
+    /// <summary>The table's id, from which <see cref="Bucket"/> is derived.</summary>
+    public string Id { get; private init => (field, Bucket) = (value, TableType.BucketOf(value)); } = Id;
 
     /// <summary>The encoded name of the sorted bucket that holds the items.</summary>
-    public string Bucket { get; } = TableType.BucketOf(Id);
+    public string Bucket { get; private init; } = TableType.BucketOf(Id);
 
     /// <summary>The partition key attribute, followed by the sort key attribute if there is one.</summary>
     public ImmutableArray<KeyAttribute> Keys { get; } = SortKey is { } sort ? [PartitionKey, sort] : [PartitionKey];
@@ -48,14 +48,16 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
 
     public TableSettings Settings { get; init; } = new();
 
-    public string Arn => $"arn:aws:dynamodb:{Region}:{Account}:table/{Name}";
+    public string Arn => ArnOf(Name);
 
     /// <summary>The protocol's <c>TableStatus</c>.</summary>
-    public string Status => IsDeleting ? "DELETING" : "ACTIVE";
+    public string Status => IsDeleting ? "DELETING" : Filling is null ? "ACTIVE" : "CREATING";
 
     /// <summary>The key attributes of the table and its indexes, by name.</summary>
     public IEnumerable<KeyAttribute> Attributes => Keys.Concat(Indexes.SelectMany(static index => index.Keys))
         .Distinct().OrderBy(static attribute => attribute.Name, StringComparer.Ordinal);
+
+    public static string ArnOf(string name) => $"arn:aws:dynamodb:{Region}:{Account}:table/{name}";
 
     public IndexDefinition? FindIndex(string name) => Indexes.FirstOrDefault(index => index.Name == name);
 

@@ -22,7 +22,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteString("TableId", table.Id);
         json.WriteString("TableArn", table.Arn);
         json.WriteString("TableStatus", table.Status);
-        json.WriteNumber("CreationDateTime", table.CreatedAt.ToUnixTimeMilliseconds() / 1000m);
+        json.WriteTime("CreationDateTime", table.CreatedAt);
         json.WriteBoolean("DeletionProtectionEnabled", table.IsDeletionProtected);
         json.WriteNumber("ItemCount", statistics?.ItemCount ?? 0);
         json.WriteNumber("TableSizeBytes", statistics?.SizeBytes ?? 0);
@@ -31,11 +31,65 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
             json.WriteString("AttributeName", attribute.Name);
             json.WriteString("AttributeType", attribute.Type.ToString());
         });
-        WriteKeySchema(table.Keys, partitionCount: 1);
+        json.WriteKeySchema(table.Keys, partitionCount: 1);
         WriteSettings(table.Settings);
+        if (table.History?.Streams is [.., var stream]) WriteStream(stream);
+        if (table.Filling is { } job) WriteRestore(job);
         var indexes = DeletedIndex is null ? table.Indexes : table.Indexes.Add(DeletedIndex);
         foreach (var kind in indexes.GroupBy(static index => index.IsLocal))
             json.WriteObjects(kind.Key ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes", kind, WriteIndex);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Writes the name, keys and projection of an index.</summary>
+    public void WriteIndexSchema(IndexDefinition index)
+    {
+        json.WriteString("IndexName", index.Name);
+        json.WriteKeySchema(index.Keys, index.PartitionKeys.Length);
+        json.WriteStartObject("Projection");
+        json.WriteString("ProjectionType", index.Projection switch
+        {
+            ProjectionType.All => "ALL",
+            ProjectionType.KeysOnly => "KEYS_ONLY",
+            _ => "INCLUDE",
+        });
+        if (!index.NonKeyAttributes.IsEmpty) json.WriteStrings("NonKeyAttributes", index.NonKeyAttributes);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Writes the provisioned and the maximum throughput.</summary>
+    public void WriteCapacity(Throughput throughput)
+    {
+        json.WriteStartObject("ProvisionedThroughput");
+        json.WriteNumber("ReadCapacityUnits", throughput.Provisioned?.Read ?? 0);
+        json.WriteNumber("WriteCapacityUnits", throughput.Provisioned?.Write ?? 0);
+        json.WriteNumber("NumberOfDecreasesToday", 0);
+        json.WriteEndObject();
+        if (throughput.Maximum is not ({ Read: > 0 } or { Write: > 0 })) return;
+        json.WriteStartObject("OnDemandThroughput");
+        if (throughput.Maximum.Read is > 0 and var read) json.WriteNumber("MaxReadRequestUnits", read);
+        if (throughput.Maximum.Write is > 0 and var write) json.WriteNumber("MaxWriteRequestUnits", write);
+        json.WriteEndObject();
+    }
+
+    private void WriteStream(StreamDefinition stream)
+    {
+        json.WriteString("LatestStreamArn", stream.ArnIn(table));
+        json.WriteString("LatestStreamLabel", stream.Label());
+        if (stream.DisabledAt is not null) return;
+        json.WriteStartObject("StreamSpecification");
+        json.WriteBoolean("StreamEnabled", true);
+        json.WriteString("StreamViewType", stream.ViewType);
+        json.WriteEndObject();
+    }
+
+    private void WriteRestore(CopyJob job)
+    {
+        json.WriteStartObject("RestoreSummary");
+        json.WriteString("SourceTableArn", TableDefinition.ArnOf(job.SourceName));
+        if (job.BackupArn is not null) json.WriteString("SourceBackupArn", job.BackupArn);
+        json.WriteTime("RestoreDateTime", job.RestoredTo);
+        json.WriteBoolean("RestoreInProgress", true);
         json.WriteEndObject();
     }
 
@@ -45,7 +99,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteStartObject("BillingModeSummary");
         json.WriteString("BillingMode", settings.IsOnDemand ? "PAY_PER_REQUEST" : "PROVISIONED");
         if ((settings.OnDemandAt ?? (settings.IsOnDemand ? table.CreatedAt : null)) is { } onDemandAt)
-            json.WriteNumber("LastUpdateToPayPerRequestDateTime", onDemandAt.ToUnixTimeMilliseconds() / 1000m);
+            json.WriteTime("LastUpdateToPayPerRequestDateTime", onDemandAt);
         json.WriteEndObject();
         if (settings.TableClass is { } tableClass) WriteSummary("TableClassSummary", "TableClass", tableClass);
         if (settings.KmsKey is not { } key) return;
@@ -69,48 +123,20 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
     private void WriteIndex(IndexDefinition index)
     {
         var (itemCount, sizeBytes) = statistics?.Of(index) ?? default;
-        json.WriteString("IndexName", index.Name);
+        WriteIndexSchema(index);
         json.WriteString("IndexArn", $"{table.Arn}/index/{index.Name}");
         json.WriteNumber("ItemCount", itemCount);
         json.WriteNumber("IndexSizeBytes", sizeBytes);
-        WriteKeySchema(index.Keys, index.PartitionKeys.Length);
-        json.WriteStartObject("Projection");
-        json.WriteString("ProjectionType", index.Projection switch
-        {
-            ProjectionType.All => "ALL",
-            ProjectionType.KeysOnly => "KEYS_ONLY",
-            _ => "INCLUDE",
-        });
-        if (!index.NonKeyAttributes.IsEmpty) json.WriteStrings("NonKeyAttributes", index.NonKeyAttributes);
-        json.WriteEndObject();
         if (index.IsLocal) return;
-        var status = table.IsDeleting || index.Id == DeletedIndex?.Id ? "DELETING" : index.Status;
+        var status = index.Id == DeletedIndex?.Id ? "DELETING" : table.IsServing ? index.Status : table.Status;
         json.WriteString("IndexStatus", status);
         if (index.IsBackfilling) json.WriteBoolean("Backfilling", true);
         WriteThroughput(index.Throughput, status);
     }
 
-    private void WriteKeySchema(IEnumerable<KeyAttribute> keys, int partitionCount) =>
-        json.WriteObjects("KeySchema", keys.Index(), key =>
-        {
-            json.WriteString("AttributeName", key.Item.Name);
-            json.WriteString("KeyType", key.Index < partitionCount ? "HASH" : "RANGE");
-        });
-
     private void WriteThroughput(Throughput throughput, string status)
     {
-        json.WriteStartObject("ProvisionedThroughput");
-        json.WriteNumber("ReadCapacityUnits", throughput.Provisioned?.Read ?? 0);
-        json.WriteNumber("WriteCapacityUnits", throughput.Provisioned?.Write ?? 0);
-        json.WriteNumber("NumberOfDecreasesToday", 0);
-        json.WriteEndObject();
-        if (throughput.Maximum is { Read: > 0 } or { Write: > 0 })
-        {
-            json.WriteStartObject("OnDemandThroughput");
-            if (throughput.Maximum.Read is > 0 and var read) json.WriteNumber("MaxReadRequestUnits", read);
-            if (throughput.Maximum.Write is > 0 and var write) json.WriteNumber("MaxWriteRequestUnits", write);
-            json.WriteEndObject();
-        }
+        WriteCapacity(throughput);
 
         // Terraform waits for this member to be ACTIVE, even if the table was created without it.
         json.WriteStartObject("WarmThroughput");
@@ -120,4 +146,19 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteString("Status", status);
         json.WriteEndObject();
     }
+}
+
+/// <summary>Writes the members that several descriptions share.</summary>
+internal static class DescriptionMembers
+{
+    /// <summary>Writes a time as seconds since the Unix epoch, with milliseconds.</summary>
+    public static void WriteTime(this Utf8JsonWriter json, string name, DateTimeOffset time) =>
+        json.WriteNumber(name, time.ToUnixTimeMilliseconds() / 1000m);
+
+    public static void WriteKeySchema(this Utf8JsonWriter json, IEnumerable<KeyAttribute> keys, int partitionCount) =>
+        json.WriteObjects("KeySchema", keys.Index(), key =>
+        {
+            json.WriteString("AttributeName", key.Item.Name);
+            json.WriteString("KeyType", key.Index < partitionCount ? "HASH" : "RANGE");
+        });
 }

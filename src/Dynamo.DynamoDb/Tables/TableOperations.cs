@@ -8,8 +8,9 @@ internal static class TableOperations
 
     public static async Task CreateTable(ApiCall call)
     {
-        var table = TableCreation.Read(call.Request) with { CreatedAt = call.Time.GetUtcNow() };
+        var table = TableCreation.Read(call.Request, out var viewType) with { CreatedAt = call.Time.GetUtcNow() };
         await CreateType(call).ConfigureAwait(false);
+        if (viewType is not null) table = await call.Service.Histories.Begin(table, viewType).ConfigureAwait(false);
         await call.Catalog.Create(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
     }
@@ -17,6 +18,7 @@ internal static class TableOperations
     public static async Task DescribeTable(ApiCall call)
     {
         var table = await call.Catalog.Describe(ReadName(call.Request)).ConfigureAwait(false);
+        table = await TryRenewHistory(call, table).ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics).Write("Table");
     }
@@ -36,15 +38,22 @@ internal static class TableOperations
     {
         var request = new TableUpdate(call.Request) { Now = call.Time.GetUtcNow() };
         IndexDefinition? deleted = null;
-        var table = await call.Catalog.Update(request.TableName, current =>
+        TableDefinition Apply(TableDefinition current)
         {
             deleted = current.Indexes.FirstOrDefault(index => index.Name == request.DeletedIndex);
             return request.ApplyTo(current);
-        }).ConfigureAwait(false);
-        if (request.ChangesIndexes)
+        }
+
+        var table = request.Stream is { } stream
+            && await call.Catalog.Describe(request.TableName).ConfigureAwait(false) is var read
+            && (stream.IsEnabled || read.History?.EnabledStream() is not null)
+                ? await call.Service.Histories.Change(read, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends))
+                    .ConfigureAwait(false)
+                : await call.Catalog.Update(request.TableName, Apply).ConfigureAwait(false);
+        if (request.ChangesIndexes || request.Stream is not null)
         {
             call.Sweeper.Wake();
-            // Once the caller has the response, every node checks items against the new set of indexes.
+            // Once the caller has the response, every node uses the new set of indexes and captures its writes.
             await call.Catalog.Settle(table.Name).ConfigureAwait(false);
         }
 
@@ -56,6 +65,8 @@ internal static class TableOperations
     {
         var table = await call.Catalog.Delete(ReadName(call.Request)).ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        if (table.Filling is { } job)
+            await CopySource.Release(call.Catalog, job).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         call.Sweeper.Wake();
         new TableDescription(call.Response, table, statistics).Write("TableDescription");
     }
@@ -78,6 +89,19 @@ internal static class TableOperations
         }
 
         return tables;
+    }
+
+    // The log is in other partitions, whose failure must not hide the table's definition.
+    private static async Task<TableDefinition> TryRenewHistory(ApiCall call, TableDefinition table)
+    {
+        try
+        {
+            return await call.Service.Histories.Renew(table).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            return table;
+        }
     }
 
     // A cluster that has just started may still be agreeing on its protocol level.

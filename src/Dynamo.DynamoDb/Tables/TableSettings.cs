@@ -47,11 +47,12 @@ internal sealed record SettingsRequest(
 
     public bool IsEmpty => this is { IsOnDemand: null, Throughput.IsEmpty: true, TableClass: null, Encryption: null };
 
-    public static SettingsRequest Read(RequestReader request) => new(
-        request.Enum("BillingMode", "PROVISIONED", "PAY_PER_REQUEST") is { } mode ? mode == "PAY_PER_REQUEST" : null,
-        Throughput.Read(request),
+    /// <summary>Reads the settings, whose members have a suffix in a request to restore a table.</summary>
+    public static SettingsRequest Read(RequestReader request, string suffix = "") => new(
+        request.Enum("BillingMode" + suffix, "PROVISIONED", "PAY_PER_REQUEST") is { } mode ? mode == "PAY_PER_REQUEST" : null,
+        Throughput.Read(request, suffix),
         request.Enum("TableClass", "STANDARD", "STANDARD_INFREQUENT_ACCESS"),
-        request.Structure("SSESpecification") is { } sse ? ReadSse(sse) : null);
+        request.Structure("SSESpecification" + suffix) is { } sse ? ReadSse(sse) : null);
 
     private static Sse ReadSse(RequestReader sse)
     {
@@ -72,14 +73,14 @@ internal sealed record Throughput(Units? Provisioned = null, Units? Maximum = nu
 {
     public bool IsEmpty => this is { Provisioned: null, Maximum: null, Warm: null };
 
-    public static Throughput Read(RequestReader request) => new(
-        request.Structure("ProvisionedThroughput") is { } provisioned
+    public static Throughput Read(RequestReader request, string suffix = "") => new(
+        request.Structure("ProvisionedThroughput" + suffix) is { } provisioned
             ? new Units(
                 Write: provisioned.RequiredCapacity("WriteCapacityUnits", min: 1),
                 Read: provisioned.RequiredCapacity("ReadCapacityUnits", min: 1))
             : null,
         // A maximum of -1 means none.
-        request.Structure("OnDemandThroughput") is { } maximum
+        request.Structure("OnDemandThroughput" + suffix) is { } maximum
             ? new Units(
                 maximum.Capacity("MaxReadRequestUnits", min: -1), maximum.Capacity("MaxWriteRequestUnits", min: -1))
             : null,

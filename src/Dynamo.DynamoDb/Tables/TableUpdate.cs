@@ -21,11 +21,12 @@ internal sealed class TableUpdate
         _isDeletionProtected = request.Boolean("DeletionProtectionEnabled");
         var updates = request.Structures("GlobalSecondaryIndexUpdates") ?? [];
         foreach (var update in updates) ReadIndexUpdate(update);
+        Stream = StreamRequest.Read(request);
         UnsupportedParameters.Check(request);
 
+        _ = Stream?.EnabledViewType();
         KeySchema.CheckDistinct(_definitions);
-        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null
-            && !request.Has("StreamSpecification"))
+        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null && Stream is null)
             throw ApiException.Validation(
                 "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates "
                 + "or SSESpecification or ReplicaUpdates is required");
@@ -44,6 +45,9 @@ internal sealed class TableUpdate
     }
 
     public string TableName { get; }
+
+    /// <summary>The change of the stream, which <see cref="ApplyTo"/> does not make, or null.</summary>
+    public StreamRequest? Stream { get; }
 
     /// <summary>The time of the request.</summary>
     public DateTimeOffset Now { get; init; }
@@ -92,7 +96,8 @@ internal sealed class TableUpdate
     private void CheckThroughputChanges(TableDefinition table, TableDefinition changed)
     {
         if (_settings.Throughput.Provisioned is not { } units || changed.Settings != table.Settings
-            || changed.IsDeletionProtected != table.IsDeletionProtected || ChangesIndexes || _updated.Count > 0) return;
+            || changed.IsDeletionProtected != table.IsDeletionProtected || ChangesIndexes || _updated.Count > 0
+            || Stream is not null) return;
         throw ApiException.Validation(
             "The provisioned throughput for the table will not change. The requested value equals the current value. "
             + $"Current ReadCapacityUnits provisioned for the table: {units.Read}. "

@@ -17,11 +17,19 @@ internal sealed class InterceptedNode
     private readonly List<(Func<ClientRequest, bool> Matches, Interceptor Run)> _interceptors = [];
 
     public InterceptedNode(TestCluster cluster, TimeProvider? time = null, int node = 1)
+        : this(cluster.Embedded.Nodes[node].Port, time)
     {
-        _port = cluster.Embedded.Nodes[node].Port;
+    }
+
+    public InterceptedNode(INodePort port, TimeProvider? time = null, TimeSpan? streamRetention = null)
+    {
+        _port = port;
         var proxy = DispatchProxy.Create<INodePort, Proxy>();
         ((Proxy)proxy).Node = this;
-        _service = new DynamoDbService(proxy, time ?? TimeProvider.System, NullLogger.Instance, Timeout);
+        _service = new DynamoDbService(proxy, time ?? TimeProvider.System, NullLogger.Instance, Timeout)
+        {
+            StreamRetention = streamRetention ?? TimeSpan.FromHours(24),
+        };
     }
 
     /// <summary>Returns the outcome of a request. <paramref name="execute"/> lets the node run it.</summary>
@@ -31,6 +39,8 @@ internal sealed class InterceptedNode
 
     /// <summary>The outcome of a write that may have been applied.</summary>
     public static Outcome Unknown { get; } = new TimedOut(QuorumKind.PW, 2, 1, MayTakeEffect: true);
+
+    public DynamoDbService Service => _service;
 
     public ConcurrentQueue<ClientRequest> Requests { get; } = new();
 

@@ -68,7 +68,7 @@ public sealed class ProtocolTests : SharedClusterTest
     [InlineData("SearchVectors", "vector search")]
     [InlineData("PutResourcePolicy", "IAM policies")]
     [InlineData("CreateGlobalTable", "global tables")]
-    [InlineData("DescribeContinuousBackups", "dynamo backup")]
+    [InlineData("DescribeKinesisStreamingDestination", "Kinesis destinations")]
     [InlineData("DescribeEndpoints", "endpoint discovery")]
     [InlineData("getitem", "unknown")]
     public async Task An_unsupported_operation_is_unknown_and_the_message_says_why(string operation, string reason)
@@ -110,11 +110,13 @@ public sealed class ProtocolTests : SharedClusterTest
     [Fact]
     public async Task Calls_are_measured_by_operation_and_table_but_unknown_tables_add_no_series()
     {
-        var (table, missing) = (await Cluster.CreateTable(), TestCluster.NewTableName());
+        // Only a limited number of tables get their own series, which the shared cluster may have reached.
+        await using var cluster = await TestCluster.StartAsync(static options => options with { Nodes = 1 });
+        var (table, missing) = (await cluster.CreateTable(), TestCluster.NewTableName());
         foreach (var name in (string[])[table, table, missing])
-            await Cluster.Post("GetItem", $$$$"""{"TableName":"{{{{name}}}}","Key":{"pk":{"S":"a"}}}""");
+            await cluster.Post("GetItem", $$$$"""{"TableName":"{{{{name}}}}","Key":{"pk":{"S":"a"}}}""");
 
-        var metrics = Http.MetricsEndpoint.Write(Cluster.Embedded.Nodes[0].Port.Reading());
+        var metrics = Http.MetricsEndpoint.Write(cluster.Embedded.Nodes[0].Port.Reading());
 
         const string Count = "dynamo_dynamodb_request_duration_seconds_count";
         Assert.Contains($"{Count}{{operation=\"GetItem\",table=\"{table}\",outcome=\"ok\"}} 2\n", metrics);

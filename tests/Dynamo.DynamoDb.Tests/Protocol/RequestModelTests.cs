@@ -16,7 +16,9 @@ public sealed class RequestModelTests : SharedClusterTest
     {
         List<string> ignored = [];
         var members = 0;
-        foreach (var operation in ApiOperation.All)
+
+        // The SDK for Streams is another package, so StreamErrorTests lists the members of its requests.
+        foreach (var operation in ApiOperation.All.Where(static known => !known.Target.Contains("Streams_")))
         {
             var request = typeof(Sdk.Get).Assembly.GetType($"{typeof(Sdk.Get).Namespace}.{operation.Name}Request")!;
             foreach (var path in PathsIn(request))

@@ -5,6 +5,9 @@ internal static class SampleRequests
 {
     private const string Name = "'TableName':'TABLE'", Key = "{'pk':{'S':'a'}}", NameAndKey = $"{Name},'Key':{Key}";
     private const string Arn = "'ResourceArn':'arn:aws:dynamodb:us-east-1:123456789012:table/TABLE'";
+    private const string Stream = "arn:aws:dynamodb:us-east-1:123456789012:table/TABLE/stream/2026-01-01T00:00:00.000";
+    private const string Backup = "'BackupArn':'arn:aws:dynamodb:us-east-1:123456789012:table/TABLE/backup/01-ab'";
+    private const string Latest = "'UseLatestRestorableTime':true";
     private const string Condition = "'ConditionExpression':'attribute_not_exists(x)'";
     private const string Projection = "'ProjectionExpression':'x'";
 
@@ -18,13 +21,29 @@ internal static class SampleRequests
     ];
 
     /// <summary>Returns the requests for a table with the key <c>pk</c>. It throws for an unknown operation.</summary>
-    public static IEnumerable<string> Of(string operation, string table) => MembersOf(operation).Select(members =>
+    public static IEnumerable<string> Of(string operation, string table) => MembersOf(operation, table).Select(members =>
         $"{{{members}}}".Replace('\'', '"').Replace("`", "\\\"").Replace('~', '\'').Replace("TABLE", table));
 
-    private static string[] MembersOf(string operation) => operation switch
+    private static string[] MembersOf(string operation, string table) => operation switch
     {
         "ListTables" or "DescribeLimits" => [""],
         "DescribeTable" or "DeleteTable" or "DescribeTimeToLive" => [Name],
+        "DescribeContinuousBackups" or "ListBackups" or "ListStreams" => [Name],
+        "UpdateContinuousBackups" => [Name + ",'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':false}"],
+        "CreateBackup" => [Name + ",'BackupName':'nightly'"],
+        "DescribeBackup" or "DeleteBackup" => [Backup],
+        "RestoreTableFromBackup" =>
+            [Backup + ",'TargetTableName':'shop-new'", Backup.Replace("TABLE", "shop-a") + ",'TargetTableName':'TABLE'"],
+        "RestoreTableToPointInTime" =>
+        [
+            $"'SourceTableName':'TABLE','TargetTableName':'shop-new',{Latest}",
+            $"{Arn.Replace("Resource", "SourceTable")},'TargetTableName':'shop-new',{Latest}",
+            $"'SourceTableName':'shop-a','TargetTableName':'TABLE',{Latest}",
+        ],
+        "DescribeStream" => [$"'StreamArn':'{Stream}'"],
+        "GetShardIterator" =>
+            [$"'StreamArn':'{Stream}','ShardId':'shardId-00000001767225600000-00000000','ShardIteratorType':'LATEST'"],
+        "GetRecords" => [$"'ShardIterator':'{default(ShardIterator).Format(Stream.Replace("TABLE", table))}'"],
         "CreateTable" =>
         [
             Name + ",'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}],"

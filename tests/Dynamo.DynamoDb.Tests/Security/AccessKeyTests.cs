@@ -99,7 +99,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
     [InlineData(
         "admin", "admin-secret",
         "BatchWriteItem CreateTable DeleteItem DeleteTable PutItem TagResource TransactWriteItems UntagResource "
-        + "UpdateItem UpdateTable UpdateTimeToLive")]
+        + "UpdateItem UpdateTable UpdateTimeToLive CreateBackup DeleteBackup UpdateContinuousBackups "
+        + "RestoreTableFromBackup RestoreTableToPointInTime")]
     public async Task A_key_may_read_and_call_only_the_other_operations_of_its_permission(
         string id, string secret, string writes)
     {
@@ -110,7 +111,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
 
         const string Reads = "BatchGetItem DescribeLimits DescribeTable DescribeTimeToLive GetItem ListTables "
             + "ListTagsOfResource Query Scan TransactGetItems BatchExecuteStatement ExecuteStatement "
-            + "ExecuteTransaction";
+            + "ExecuteTransaction DescribeBackup ListBackups DescribeContinuousBackups ListStreams DescribeStream "
+            + "GetShardIterator GetRecords";
         Assert.Equal($"{Reads} {writes}".Trim().Split(' ').Order(), allowed.Order());
     }
 

@@ -18,11 +18,13 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
     public async Task Every_operation_is_denied_on_the_tables_of_others(string operation)
     {
         string[] others = ["bank", "absent", "prices2", "Shop-a", "shop"];
-        if (!operation.EndsWith("Resource", StringComparison.Ordinal)) others = [.. others, ArnPrefix + "bank"];
+        if (!SampleRequests.Of(operation, "bank").Any(static request => request.Contains("arn:")))
+            others = [.. others, ArnPrefix + "bank"];
         foreach (var request in others.SelectMany(table => SampleRequests.Of(operation, table)))
             Assert.Contains(Denied, await node.Call("shop", operation, request));
 
-        foreach (var request in SampleRequests.Of(operation, operation == "DeleteTable" ? "shop-absent" : "shop-a"))
+        var table = operation is "DeleteTable" or "CreateBackup" ? "shop-absent" : "shop-a";
+        foreach (var request in SampleRequests.Of(operation, table))
             Assert.DoesNotMatch($"{Denied}|Validation|Signature", await node.Call("shop", operation, request));
     }
 
@@ -61,9 +63,23 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
         Assert.Equal(response, await node.Call("shop", "ListTables", request));
 
     [Fact]
+    public async Task ListStreams_and_ListBackups_show_only_the_tables_of_the_key()
+    {
+        const string Stream = """{"StreamSpecification":{"StreamEnabled":true,"StreamViewType":"KEYS_ONLY"},""";
+        await node.Call("admin", "CreateTable", Stream + SampleRequests.Of("CreateTable", "secrets").First()[1..]);
+        await node.Call("admin", "CreateBackup", SampleRequests.Of("CreateBackup", "secrets").First());
+
+        foreach (var operation in (string[])["ListStreams", "ListBackups"])
+        {
+            Assert.Contains("secrets", await node.Call("reader", operation, "{}"));
+            Assert.DoesNotContain("secrets", await node.Call("shop", operation, "{}"));
+        }
+    }
+
+    [Fact]
     public void An_operation_is_closed_to_limited_keys_until_it_declares_that_it_checks_tables()
     {
-        var operation = new ApiOperation("ListBackups", Right.Read, static _ => Task.CompletedTask);
+        var operation = new ApiOperation("ListExports", Right.Read, static _ => Task.CompletedTask);
         var key = new AccessKey("shop", Right.Administer);
 
         Assert.True(new Authorization([key.ToToken()], operation).Allows("bank"));
@@ -125,7 +141,7 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
             {
                 [dateHeader] = now.ToString(format, CultureInfo.InvariantCulture),
                 ["host"] = request.RequestUri!.Authority,
-                ["x-amz-target"] = $"DynamoDB_20120810.{operation}",
+                ["x-amz-target"] = TestCluster.TargetOf(operation),
             };
             var names = string.Join(';', headers.Keys);
             var lines = string.Concat(headers.Select(static header => $"{header.Key}:{header.Value}\n"));

@@ -260,7 +260,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
             return Task.FromResult<Outcome?>(null);
         });
         using var stop = new CancellationTokenSource();
-        var sweep = new Sweeper(port, new Catalog(port, _time), _time, _ => warnings++).Run(stop.Token);
+        var sweep = new Sweeper(new DynamoDbService(port, _time, NullLogger.Instance, DefaultLimit), _ => warnings++)
+            .Run(stop.Token);
 
         await Eventually("several polls have passed", () => _time.GetUtcNow() - DateTimeOffset.UtcNow > TimeSpan.FromMinutes(3));
         await stop.CancelAsync();

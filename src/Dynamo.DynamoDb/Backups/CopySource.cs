@@ -1,0 +1,69 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Prepares a table or backup as the source of a <see cref="CopyJob"/>.</summary>
+internal static class CopySource
+{
+    /// <summary>Places a hold on a source, and then has a function store the definition that the job fills.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="source">The table or backup.</param>
+    /// <param name="create">The function, which receives the held source and the job's id.</param>
+    public static async Task<TableDefinition> Hold(
+        ApiCall call, TableDefinition source, Func<TableDefinition, string, Task<TableDefinition>> create)
+    {
+        var hold = new CopyHold(Guid.NewGuid().ToString(), call.Time.GetUtcNow());
+        var held = source.Archived is null
+            ? await call.Service.Histories.Change(source, (current, _) => current.Id == source.Id
+                ? current with { Holds = current.Holds.Add(hold) }
+                : throw BackupOperations.TableNotFound(source.Name)).ConfigureAwait(false)
+            : await call.Catalog.TryChange(source, current => current.IsBackup
+                ? current with { Holds = current.Holds.Add(hold) }
+                : throw BackupOperations.NotFound()).ConfigureAwait(false) ?? throw BackupOperations.NotFound();
+        try
+        {
+            var created = await create(await call.Service.Histories.Renew(held).ConfigureAwait(false), hold.Id)
+                .ConfigureAwait(false);
+            call.Sweeper.Wake();
+            return created;
+        }
+        catch (ApiException error) when (error.Status != 500)
+        {
+            // If this fails, or the definition may have been stored, the sweep removes a hold that no job needs.
+            await Release(call.Catalog, new CopyJob(hold.Id, source.Name, source.Id, default))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+
+    /// <summary>Returns a job's source, wherever its definition is now, or null.</summary>
+    public static async Task<TableDefinition?> Find(Catalog catalog, CopyJob job) =>
+        (await catalog.ListAll(job.SourceName).ConfigureAwait(false)).Find(table => table.Id == job.SourceId);
+
+    /// <summary>Removes a job's hold.</summary>
+    public static async Task Release(Catalog catalog, CopyJob job)
+    {
+        if (await Find(catalog, job).ConfigureAwait(false) is not { } source) return;
+        await catalog.TryChange(source, current => current with { Holds = current.Holds.RemoveAll(hold => hold.Id == job.Id) })
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the job that copies every write to a held source that has been acknowledged so far.</summary>
+    public static async Task<CopyJob> Latest(ApiCall call, TableDefinition source, string jobId)
+    {
+        if (source.History is null) return new CopyJob(jobId, source.Name, source.Id, source.Archived!.CreatedAt);
+        var complete = await call.Service.Histories.Complete(source, CancellationToken.None).ConfigureAwait(false);
+        if (complete?.History?.CompleteAt is null) throw Changed(source);
+        var checkpoint = await call.Service.Histories.LogOf(complete).TakeCheckpoint().ConfigureAwait(false);
+        return new CopyJob(jobId, source.Name, source.Id, source.Archived?.CreatedAt ?? checkpoint.Time) { From = checkpoint };
+    }
+
+    /// <summary>Returns the job that copies a held source as it was at a time.</summary>
+    public static async Task<CopyJob> At(ApiCall call, TableDefinition source, string jobId, DateTimeOffset time)
+    {
+        var checkpoint = await call.Service.Histories.LogOf(source).CheckpointsUntil(time)
+            .FirstOrDefaultAsync(found => found.Epoch == source.History!.Epoch).ConfigureAwait(false);
+        return new CopyJob(jobId, source.Name, source.Id, time) { From = checkpoint ?? throw Changed(source), ReadsOn = true };
+    }
+
+    private static ApiException Changed(TableDefinition source) => new(
+        "TableInUseException", $"The table {source.Name} was deleted, or its history has just changed. Repeat the request.");
+}

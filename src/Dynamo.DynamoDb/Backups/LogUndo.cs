@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Finds the old values of the items that have changed after a job's cut, in bounded memory.</summary>
+/// <param name="log">The source's log.</param>
+/// <param name="source">The source.</param>
+/// <param name="job">The job.</param>
+/// <param name="persist">Runs a request until it succeeds.</param>
+/// <param name="endPage">Yields to clients after some work.</param>
+internal sealed class LogUndo(
+    TableLog log, TableDefinition source, CopyJob job, Func<Func<Task<Outcome>>, Task<Outcome>> persist, Func<Task> endPage)
+{
+    private const int MaxWindowPages = 32, MaxBufferedItems = 1024, MaxBufferedBytes = 4 << 20;
+
+    private Checkpoint From => job.From!;
+
+    /// <summary>Passes on the values to write, of which a later one for a key replaces an earlier one.</summary>
+    /// <remarks>It must begin after the scan, so that the drained log has every change that the scan has seen.</remarks>
+    public async Task Run(Func<IEnumerable<(Key Key, Value? Value)>, Task> write)
+    {
+        var ends = ((LogExtent)await persist(async () => await log.Drain().ConfigureAwait(false)).ConfigureAwait(false)).Ends;
+        var shards = Enumerable.Range(0, ends.Length).ToArray();
+        var cuts = new long[ends.Length];
+        foreach (var shard in shards) cuts[shard] = await FindCut(shard, ends[shard].Page).ConfigureAwait(false);
+
+        var cut = new RestoreCut([.. cuts]);
+        foreach (var shard in shards) await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
+        foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard].Page).ConfigureAwait(false);
+        cut.Close();
+        foreach (var shard in shards) await Undo(cut, shard, ends[shard].Page, write).ConfigureAwait(false);
+    }
+
+    // A page without a trusted time may be later than the requested one.
+    private async Task<long> FindCut(int shard, long end)
+    {
+        if (!job.ReadsOn) return From.After[shard].Page;
+        var until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        await foreach (var (number, page) in Read(shard, From.After[shard].Page, end).ConfigureAwait(false))
+            if (page.Time == 0 || page.Time > until) return number;
+        return end;
+    }
+
+    private async Task Observe(RestoreCut cut, int shard, long first, long end)
+    {
+        await foreach (var (number, page) in Read(shard, first, end).ConfigureAwait(false))
+            foreach (var entry in page.Entries) cut.Observe(shard, number, entry);
+    }
+
+    // Read backwards, a key's first undone change is written last, so no set of the keys seen so far is needed.
+    private async Task Undo(RestoreCut cut, int shard, long end, Func<IEnumerable<(Key, Value?)>, Task> write)
+    {
+        var (buffer, bytes) = (new Dictionary<Key, Value?>(), 0L);
+        for (var first = From.Before[shard].Page; end > first; end -= MaxWindowPages)
+        {
+            var window = await Read(shard, Math.Max(first, end - MaxWindowPages), end).ToListAsync().ConfigureAwait(false);
+            foreach (var (number, page) in Enumerable.Reverse(window))
+                foreach (var entry in page.Entries.Reverse())
+                {
+                    if (!entry.Change.HasImages || !cut.IsUndone(shard, number, entry)) continue;
+                    buffer[entry.KeyIn(source.Bucket)] = entry.Change.Old;
+                    bytes += entry.Change.Bytes;
+                }
+
+            if (buffer.Count < MaxBufferedItems && bytes < MaxBufferedBytes && end - MaxWindowPages > first) continue;
+            await write(buffer.Select(static item => (item.Key, item.Value))).ConfigureAwait(false);
+            buffer.Clear();
+            bytes = 0;
+        }
+    }
+
+    private async IAsyncEnumerable<(long Number, LogPage Page)> Read(int shard, long number, long end)
+    {
+        while (number < end)
+        {
+            foreach (var page in await ReadSlice(shard, number, end).ConfigureAwait(false)) yield return (number++, page);
+            await endPage().ConfigureAwait(false);
+        }
+    }
+
+    private async Task<ImmutableArray<LogPage>> ReadSlice(int shard, long first, long end) =>
+        await persist(async () => await log.Read(shard, first, end - first).ConfigureAwait(false)).ConfigureAwait(false)
+            is LogSlice { Pages.IsEmpty: false } slice && slice.Generation == source.History!.Generation
+            ? slice.Pages
+            : throw new CopyImpossibleException($"a part of the history of the table {source.Name} is gone");
+}

@@ -1,0 +1,140 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>UpdateContinuousBackups, DescribeContinuousBackups, and the two operations that restore a table.</summary>
+internal static class RecoveryOperations
+{
+    private const int MaxDays = 35;
+
+    // A client's clock may be a little ahead, and restoring the present includes no later write.
+    private static readonly TimeSpan AllowedSkew = TimeSpan.FromSeconds(1);
+
+    public static async Task UpdateContinuousBackups(ApiCall call)
+    {
+        var name = call.Request.TableName();
+        var specification = call.Request.RequiredStructure("PointInTimeRecoverySpecification");
+        var isEnabled = specification.RequiredBoolean("PointInTimeRecoveryEnabled");
+        var requestedDays = specification.Integer("RecoveryPeriodInDays", 1, MaxDays);
+        call.Request.ThrowIfInvalid();
+        var table = await BackupOperations.ReadTable(call, name).ConfigureAwait(false);
+        if (isEnabled)
+        {
+            table = await call.Service.Histories.Change(table, (current, _) => WithDays(
+                current, requestedDays ?? (current.History!.RecoveryDays is > 0 and var days ? days : MaxDays)))
+                .ConfigureAwait(false);
+            var log = call.Service.Histories.LogOf(table);
+            if (table.History!.CompleteAt is not null)
+                await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        else
+        {
+            table = await call.Catalog.Update(name, static current => WithDays(current, 0)).ConfigureAwait(false);
+        }
+
+        call.Sweeper.Wake();
+        await WriteDescription(call, table).ConfigureAwait(false);
+    }
+
+    public static async Task DescribeContinuousBackups(ApiCall call)
+    {
+        var name = call.Request.TableName();
+        var table = await call.Catalog.Read(name).ConfigureAwait(false) ?? throw BackupOperations.TableNotFound(name);
+        await WriteDescription(call, await call.Service.Histories.Renew(table).ConfigureAwait(false)).ConfigureAwait(false);
+    }
+
+    public static async Task RestoreTableFromBackup(ApiCall call)
+    {
+        var target = new RestoreRequest(call.Request);
+        var backup = await BackupOperations.Find(call, BackupOperations.ReadArn(call.Request)).ConfigureAwait(false);
+        if (backup.Filling is not null) throw BackupOperations.InUse(backup, "it is being created");
+        await Restore(call, target, backup, async (source, jobId) =>
+            await CopySource.Latest(call, source, jobId).ConfigureAwait(false) with
+            {
+                RestoredTo = source.Archived!.CreatedAt,
+                BackupArn = source.BackupArn,
+            }).ConfigureAwait(false);
+    }
+
+    public static async Task RestoreTableToPointInTime(ApiCall call)
+    {
+        var request = call.Request;
+        var target = new RestoreRequest(request);
+        var (time, isLatest) = (request.Time("RestoreDateTime"), request.Boolean("UseLatestRestorableTime") == true);
+        var byArn = request.Has("SourceTableArn") ? request.TableName("SourceTableArn") : null;
+        var name = request.Has("SourceTableName") || byArn is null ? request.TableName("SourceTableName") : byArn;
+        if (byArn is not null && byArn != name)
+            throw ApiException.Validation("SourceTableArn and SourceTableName name different tables");
+        if (isLatest == time is not null)
+            throw ApiException.Validation("Specify either RestoreDateTime or UseLatestRestorableTime, but not both");
+
+        // A name may have belonged to several tables, of which the deleted ones can have recovery enabled too.
+        var tables = (await call.Catalog.ListAll(name).ConfigureAwait(false))
+            .Where(static table => table.Archived is null || table is { IsBackup: true, Archived.IsDeletedTable: true }).ToList();
+        if (tables.Count == 0) throw BackupOperations.TableNotFound(name);
+        var source = time is { } at ? await FindRestorable(call, tables, at).ConfigureAwait(false) : tables[0];
+        if (source.History is not { RecoveryDays: > 0 }) throw NotEnabled(name);
+        await Restore(call, target, source, (held, jobId) => time is { } at
+            ? CopySource.At(call, held, jobId, at)
+            : CopySource.Latest(call, held, jobId)).ConfigureAwait(false);
+    }
+
+    private static async Task Restore(
+        ApiCall call, RestoreRequest request, TableDefinition source, Func<TableDefinition, string, Task<CopyJob>> plan)
+    {
+        var target = request.Define(source) with { CreatedAt = call.Time.GetUtcNow() };
+        var exists = new ApiException("TableAlreadyExistsException", $"Table already exists: {target.Name}");
+        if (await call.Catalog.Read(target.Name).ConfigureAwait(false) is { IsDeleting: false }) throw exists;
+        target = await CopySource.Hold(call, source, async (held, jobId) =>
+        {
+            var created = target with { Filling = await plan(held, jobId).ConfigureAwait(false) };
+            return await call.Catalog.TryCreate(created).ConfigureAwait(false) ? created : throw exists;
+        }).ConfigureAwait(false);
+        new TableDescription(call.Response, target, statistics: null).Write("TableDescription");
+    }
+
+    private static async Task<TableDefinition> FindRestorable(ApiCall call, List<TableDefinition> tables, DateTimeOffset time)
+    {
+        List<string> windows = [];
+        foreach (var listed in tables.Where(static table => table.History?.RecoveryDays > 0))
+        {
+            var table = await call.Service.Histories.Renew(listed).ConfigureAwait(false);
+            var (earliest, latest) = await ReadWindow(call, table).ConfigureAwait(false);
+            if (time >= earliest && time <= latest + (table.Archived is null ? AllowedSkew : default)) return table;
+            windows.Add(earliest <= latest ? $"from {earliest.Value.UtcDateTime:O} to {latest.UtcDateTime:O}" : "at no time yet");
+        }
+
+        throw windows.Count == 0 ? NotEnabled(tables[0].Name) : new ApiException(
+            "InvalidRestoreTimeException",
+            $"RestoreDateTime is {time.UtcDateTime:O}, but the table can be restored {string.Join(", and ", windows)}.");
+    }
+
+    // The drain makes a restore to the latest time include every write that was acknowledged before this call.
+    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> ReadWindow(ApiCall call, TableDefinition table)
+    {
+        var now = TableLog.TimeOf(await call.Service.Histories.LogOf(table).Drain().ConfigureAwait(false));
+        return (await call.Service.Histories.EarliestRestorable(table, now).ConfigureAwait(false), table.Archived?.CreatedAt ?? now);
+    }
+
+    private static async Task WriteDescription(ApiCall call, TableDefinition table)
+    {
+        var (json, days) = (call.Response, table.History?.RecoveryDays ?? 0);
+        json.WriteStartObject("ContinuousBackupsDescription");
+        json.WriteString("ContinuousBackupsStatus", "ENABLED");
+        json.WriteStartObject("PointInTimeRecoveryDescription");
+        json.WriteString("PointInTimeRecoveryStatus", days > 0 ? "ENABLED" : "DISABLED");
+        if (days > 0) json.WriteNumber("RecoveryPeriodInDays", days);
+        if (days > 0 && await ReadWindow(call, table).ConfigureAwait(false) is ({ } earliest, var latest))
+        {
+            json.WriteTime("EarliestRestorableDateTime", earliest);
+            json.WriteTime("LatestRestorableDateTime", latest > earliest ? latest : earliest);
+        }
+
+        json.WriteEndObject();
+        json.WriteEndObject();
+    }
+
+    private static TableDefinition WithDays(TableDefinition table, int days) =>
+        table with { History = table.History is null ? null : table.History with { RecoveryDays = days } };
+
+    private static ApiException NotEnabled(string name) =>
+        new("PointInTimeRecoveryUnavailableException", $"Point in time recovery is not enabled for table '{name}'");
+}

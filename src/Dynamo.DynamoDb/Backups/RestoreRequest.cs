@@ -1,0 +1,46 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The target and the overrides of a request to restore a table.</summary>
+internal sealed class RestoreRequest
+{
+    private readonly string _name;
+    private readonly SettingsRequest _settings;
+    private readonly IndexRequest[]? _local, _global;
+
+    public RestoreRequest(RequestReader request)
+    {
+        _name = request.TableName("TargetTableName");
+        _settings = SettingsRequest.Read(request, suffix: "Override");
+        _local = TableCreation.ReadIndexes(request, "LocalSecondaryIndexOverride", isLocal: true);
+        _global = TableCreation.ReadIndexes(request, "GlobalSecondaryIndexOverride", isLocal: false);
+        UnsupportedParameters.Check(request);
+    }
+
+    /// <summary>Returns the definition of the restored table. As in DynamoDB, it has no stream, TTL, recovery or tags.</summary>
+    public TableDefinition Define(TableDefinition source)
+    {
+        var settings = (source.Settings with { OnDemandAt = null }).Apply(_settings);
+        var table = new TableDefinition(_name, Guid.NewGuid().ToString(), source.PartitionKey, source.SortKey)
+        {
+            Settings = settings,
+            LastIndexId = source.LastIndexId,
+            Indexes = [.. source.Indexes.Where(index => (index.IsLocal ? _local : _global) is null).Select(index => index with
+            {
+                IsBackfilling = false,
+                Throughput = index.IsLocal ? index.Throughput
+                    : IndexRequest.ApplyThroughput(index.Name, index.Throughput, new(), settings.IsOnDemand),
+            })],
+        };
+        foreach (var index in (_local ?? []).Concat(_global ?? []))
+        {
+            var original = source.FindIndex(index.Name);
+            if (original?.IsLocal != index.IsLocal || !original.Keys.Select(static key => key.Name).SequenceEqual(index.Schema.Names))
+                throw ApiException.InvalidParameter(
+                    $"Index {index.Name} does not match an index of the source table. An override can only leave indexes out, "
+                    + "or change their projection and throughput");
+            table = index.AddTo(table, [.. source.Attributes], needsBackfill: false);
+        }
+
+        return table;
+    }
+}

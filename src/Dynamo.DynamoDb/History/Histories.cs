@@ -1,0 +1,114 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The changes of a table's history that need both its definition and its log. It is thread-safe.</summary>
+/// <param name="store">The store.</param>
+/// <param name="catalog">The catalog.</param>
+/// <param name="time">The clock.</param>
+/// <param name="requestTimeout">The time that a write of an item may take.</param>
+internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider time, TimeSpan requestTimeout)
+{
+    private const int MaxParallelReads = 32;
+
+    /// <summary>Returns the disk space of each table name's logs and backups, before replication.</summary>
+    public static async Task<IReadOnlyList<HistorySize>> ReadSizes(
+        INodePort node, Catalog catalog, IEnumerable<TableDefinition> tables)
+    {
+        var store = new SweepStore(node);
+        var all = tables.Where(static table => table.History is not null)
+            .Concat(await catalog.ListArchive().ConfigureAwait(false));
+        List<HistorySize> sizes = [];
+        foreach (var chunk in all.Chunk(MaxParallelReads))
+            sizes.AddRange(await Task.WhenAll(chunk.Select(async table => new HistorySize(
+                table.Name,
+                table.History is null ? 0 : (await new TableLog(store, table).ReadExtent().ConfigureAwait(false)).Bytes,
+                table.KeepsItems ? table.Archived?.SizeBytes ?? 0 : 0))).ConfigureAwait(false));
+        return [.. sizes.GroupBy(static size => size.Table, static (name, parts) => new HistorySize(
+            name, parts.Sum(static part => part.LogBytes), parts.Sum(static part => part.BackupBytes)))];
+    }
+
+    public TableLog LogOf(TableDefinition table) => new(store, table);
+
+    /// <summary>Returns a table that has not been created yet with a history, which is complete from the start.</summary>
+    public async Task<TableDefinition> Begin(TableDefinition table, string viewType)
+    {
+        var log = TableHistory.NewLog();
+        var extent = await new TableLog(store, table, log).ReadExtent().ConfigureAwait(false);
+        var history = new TableHistory(log, extent.Generation) { CompleteAt = DateTimeOffset.UnixEpoch };
+        return table with { History = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]) };
+    }
+
+    /// <summary>Changes a table's definition, which first gets a history unless it has one.</summary>
+    /// <remarks>The caller must wait for the caches before it relies on capture.</remarks>
+    /// <param name="table">The table, as it was just read.</param>
+    /// <param name="change">The change, which also receives the ends of the shards after a drain.</param>
+    public async Task<TableDefinition> Change(TableDefinition table, Func<TableDefinition, long[], TableDefinition> change)
+    {
+        while (true)
+        {
+            var (read, log, isOutdated) = (table, table.History?.Log ?? TableHistory.NewLog(), false);
+            var extent = await new TableLog(store, table, log).Drain().ConfigureAwait(false);
+            table = await Renew(read, extent.Generation).ConfigureAwait(false);
+            if (!ReferenceEquals(table, read)) continue;
+            table = await catalog.Update(read.Name, current =>
+            {
+                isOutdated = current.Id != read.Id || current.History?.Log != read.History?.Log;
+                var started = current with { History = current.History ?? new TableHistory(log, extent.Generation) };
+                return isOutdated ? current : change(started, [.. extent.Ends.Select(static end => end.Page)]);
+            }).ConfigureAwait(false);
+            if (!isOutdated) return table;
+        }
+    }
+
+    /// <summary>Returns a table's definition, with a new log if a loss has been accepted since its log began.</summary>
+    public async Task<TableDefinition> Renew(TableDefinition table) => table.History is null ? table
+        : await Renew(table, (await LogOf(table).ReadExtent().ConfigureAwait(false)).Generation).ConfigureAwait(false);
+
+    /// <inheritdoc cref="Renew(TableDefinition)"/>
+    /// <param name="table">The table.</param>
+    /// <param name="generation">A generation that was read after the definition.</param>
+    public async Task<TableDefinition> Renew(TableDefinition table, long generation)
+    {
+        if (table.History is not { } old || old.Generation == generation) return table;
+        var renewed = await catalog.TryChange(table, current => current.History is { } history && history.Log == old.Log
+            ? current with
+            {
+                History = history.Restart(generation, time.GetUtcNow()) with
+                {
+                    ObsoleteLogs = history.ObsoleteLogs.Add(old.Log),
+                },
+            }
+            : current).ConfigureAwait(false);
+        await catalog.Settle(table.Name).ConfigureAwait(false);
+        return renewed ?? throw ApiException.ResourceNotFound();
+    }
+
+    /// <summary>Waits until every write that was sent without capture has ended, and stores the first checkpoint.</summary>
+    /// <returns>The current definition, or null if it is gone.</returns>
+    public async Task<TableDefinition?> Complete(TableDefinition table, CancellationToken cancel)
+    {
+        if (table.History is not { CompleteAt: null } history) return table;
+        await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
+        await Task.Delay(requestTimeout, time, cancel).ConfigureAwait(false);
+        var log = LogOf(table);
+        var checkpoint = await log.TakeCheckpoint().ConfigureAwait(false);
+        var completed = await catalog.TryChange(table, current =>
+            current.History is { CompleteAt: null } same && (same.Log, same.Epoch) == (history.Log, history.Epoch)
+                ? current with { History = same with { CompleteAt = checkpoint.Time } }
+                : current).ConfigureAwait(false);
+        if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
+        return completed;
+    }
+
+    /// <summary>Returns the earliest time to which a table can be restored, or null if there is none yet.</summary>
+    public async Task<DateTimeOffset?> EarliestRestorable(TableDefinition table, DateTimeOffset now) =>
+        table.History is { RecoveryDays: > 0 and var days, CompleteAt: { } completeAt }
+        && await LogOf(table).FirstCheckpoint().ConfigureAwait(false) is { } first
+            ? new[] { first.Time, completeAt, now.AddDays(-days) }.Max()
+            : null;
+}
+
+/// <summary>The bytes that the logs and backups of the tables with one name take on each replica.</summary>
+/// <param name="Table">The name. It may be that of a deleted table.</param>
+/// <param name="LogBytes">The size of the change logs.</param>
+/// <param name="BackupBytes">The size of the items in backups, and in deleted tables that can be restored.</param>
+internal sealed record HistorySize(string Table, long LogBytes, long BackupBytes);

@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Access to one change log of a table, and to its checkpoints. Failures throw <see cref="ApiException"/>.</summary>
+/// <param name="store">The store.</param>
+/// <param name="table">The table.</param>
+/// <param name="log">The log.</param>
+internal sealed class TableLog(SweepStore store, TableDefinition table, LogId log)
+{
+    private const string CheckpointBucket = "checkpoints";
+    private const int PageSize = 256;
+
+    public TableLog(SweepStore store, TableDefinition table)
+        : this(store, table, table.History!.Log)
+    {
+    }
+
+    /// <summary>The timeout of each request.</summary>
+    public TimeSpan Timeout { get; init; } = SweepStore.Timeout;
+
+    /// <summary>Returns the trusted time of an extent, rounded up to a millisecond.</summary>
+    public static DateTimeOffset TimeOf(LogExtent extent) => extent.Time != 0
+        ? DateTimeOffset.FromUnixTimeMilliseconds((extent.Time + 999) / 1000)
+        : throw ApiException.Unavailable(
+            "Backups and recovery need the time, and a majority of the members has not confirmed this node's clock. "
+            + "Synchronize the clocks with NTP, and start the members that are down.");
+
+    public Task<LogExtent> ReadExtent() => Execute<LogExtent>(new LogExtentRequest(table.Bucket, log, Drains: false));
+
+    /// <summary>Returns the extent once it has every change that committed before this call.</summary>
+    public Task<LogExtent> Drain() => Execute<LogExtent>(new LogExtentRequest(table.Bucket, log, Drains: true));
+
+    public Task<LogSlice> Read(int shard, long page, long maxPages) =>
+        Execute<LogSlice>(new ReadLogRequest(table.Bucket, log, shard, page, (int)Math.Min(maxPages, LogPage.MaxEntries)));
+
+    /// <inheritdoc cref="TrimLogRequest"/>
+    public Task<LogExtent> Trim(ImmutableArray<LogOffset> starts) =>
+        Execute<LogExtent>(new TrimLogRequest(table.Bucket, log, starts) { MayWriteTables = true });
+
+    /// <summary>Drains the log and returns a checkpoint, without storing it.</summary>
+    public async Task<Checkpoint> TakeCheckpoint()
+    {
+        var before = await ReadExtent().ConfigureAwait(false);
+        var after = await Drain().ConfigureAwait(false);
+        return new Checkpoint(log, table.History!.Epoch, TimeOf(after), before.Ends, after.Ends);
+    }
+
+    public Task Store(Checkpoint checkpoint) =>
+        store.CompareAndSet(KeyAt(checkpoint.Time), default, new Value { Body = TableCodec.Serialize(checkpoint) });
+
+    /// <summary>Returns the oldest checkpoint, or null.</summary>
+    public async Task<Checkpoint?> FirstCheckpoint() =>
+        await Checkpoints(SortRange.All, 1).Select(Decode).FirstOrDefaultAsync().ConfigureAwait(false);
+
+    /// <summary>Returns the checkpoints up to a time, latest first.</summary>
+    public IAsyncEnumerable<Checkpoint> CheckpointsUntil(DateTimeOffset time) =>
+        Checkpoints((SortRange.All with { IsDescending = true }).After(KeyAt(time, suffix: "~").SortKey), 1).Select(Decode);
+
+    /// <summary>Deletes some of the checkpoints before a time. Returns whether none is left.</summary>
+    public async Task<bool> DeleteCheckpointsBefore(DateTimeOffset time, CancellationToken cancel)
+    {
+        var range = (SortRange.All with { IsDescending = true }).After(KeyAt(time).SortKey);
+        var rows = await Checkpoints(range, PageSize).Take(PageSize).ToListAsync(cancel).ConfigureAwait(false);
+        await SweepStore.ForEach(rows, row => store.CompareAndSet(row.Key, row.Found.Context, null), cancel)
+            .ConfigureAwait(false);
+        return rows.Count < PageSize;
+    }
+
+    private static Checkpoint Decode(KeyedValue row) =>
+        TableCodec.Deserialize<Checkpoint>(Encoding.UTF8.GetString(row.Found.Siblings[0].Value!.Body.Span));
+
+    private Key KeyAt(DateTimeOffset time, string suffix = "") => Key.OfSorted(
+        TableType.Name, CheckpointBucket, $"{log}", $"{Math.Max(0, time.ToUnixTimeMilliseconds()):D15}{suffix}");
+
+    private IAsyncEnumerable<KeyedValue> Checkpoints(SortRange range, int pageSize) =>
+        Pages.Range(store.Node, new RangeReadRequest(KeyAt(default), range, pageSize) { Timeout = Timeout });
+
+    private async Task<T> Execute<T>(LogRequest request)
+        where T : Outcome
+    {
+        var outcome = await store.Execute(request with { Timeout = Timeout }).ConfigureAwait(false);
+        return outcome as T ?? throw ApiException.From(outcome);
+    }
+}

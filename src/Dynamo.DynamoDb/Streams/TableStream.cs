@@ -1,0 +1,102 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Numerics;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A stream together with its table, and the names of its shards and records.</summary>
+internal sealed record TableStream(TableDefinition Table, StreamDefinition Definition)
+{
+    private static readonly BigInteger FirstSequenceNumber = BigInteger.Pow(10, 20);
+
+    public string Arn => Definition.ArnIn(Table);
+
+    public LogId Log => Table.History!.Log;
+
+    public string Status =>
+        Definition.DisabledAt is not null ? "DISABLED" : Table.History!.CompleteAt is null ? "ENABLING" : "ENABLED";
+
+    /// <summary>Returns the streams of some definitions.</summary>
+    public static IEnumerable<TableStream> Of(IEnumerable<TableDefinition> tables) => tables.SelectMany(
+        static table => (table.History?.Streams ?? []).Select(stream => new TableStream(table, stream)));
+
+    /// <summary>Checks the caller's permission on the table in a stream's ARN, and returns its name and the label.</summary>
+    public static (string Table, string Label) ReadArn(RequestReader request, string arn, string path)
+    {
+        request.ThrowIfInvalid();
+        if (arn.Split("/stream/") is not [var tableArn, { Length: > 0 } label] || RequestReader.TableOfArn(tableArn) is null)
+            throw ApiException.Validation("Invalid StreamArn");
+        var table = request.TableNameOf(tableArn, path);
+        request.ThrowIfInvalid();
+        return (table, label);
+    }
+
+    /// <summary>Returns the stream that an ARN names, or throws.</summary>
+    /// <param name="catalog">The catalog.</param>
+    /// <param name="name">The result of <see cref="ReadArn"/>.</param>
+    /// <param name="mayBeCached">Whether a definition from the cache will do.</param>
+    public static async Task<TableStream> Find(Catalog catalog, (string Table, string Label) name, bool mayBeCached = false)
+    {
+        TableStream? In(IEnumerable<TableDefinition> tables) =>
+            Of(tables).FirstOrDefault(stream => stream.Definition.Label() == name.Label);
+        return (mayBeCached && await catalog.TryGet(name.Table).ConfigureAwait(false) is { } cached ? In([cached]) : null)
+            ?? In(await catalog.ListAll(name.Table).ConfigureAwait(false))
+            ?? throw NotFound(name);
+    }
+
+    public static ApiException NotFound((string Table, string Label) name) => ApiException.ResourceNotFound(
+        $"Requested resource not found: Stream: {TableDefinition.ArnOf(name.Table)}/stream/{name.Label} not found");
+
+    public static string SequenceNumber(long page, int index) =>
+        (FirstSequenceNumber + ((BigInteger)page * LogPage.MaxEntries) + index).ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the page and index that a sequence number names, or null if it names none.</summary>
+    public static (long Page, int Index)? ParseSequenceNumber(string text) =>
+        BigInteger.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+        && number - FirstSequenceNumber is var offset && offset >= 0 && offset <= long.MaxValue
+            ? ((long)offset / LogPage.MaxEntries, (int)((long)offset % LogPage.MaxEntries))
+            : null;
+
+    /// <summary>Returns a shard's id. The Kinesis adapter reads the time of its creation from it.</summary>
+    public string ShardId(int shard) =>
+        $"shardId-{Definition.CreatedAt.ToUnixTimeMilliseconds():D20}-{Log.Value >> 40:x6}{shard:x2}";
+
+    /// <summary>Returns the number after a shard's last page, which is unlimited while the stream is enabled.</summary>
+    public long EndOf(int shard) => Definition.Ends.IsEmpty ? long.MaxValue : Definition.Ends[shard];
+}
+
+/// <summary>A position in a shard. Its text form is valid on every node, and does not expire.</summary>
+/// <param name="Log">The <see cref="LogId.Value"/>, which tells a stream from another cluster's with the same ARN.</param>
+/// <param name="Shard">The shard.</param>
+/// <param name="Page">The page.</param>
+/// <param name="Index">The index of the next entry in the page, which may be beyond its last.</param>
+internal readonly record struct ShardIterator(ulong Log, int Shard, long Page, int Index)
+{
+    private const string Separator = "|1|";
+
+    /// <summary>Returns the stream's ARN and the position in an iterator, or throws.</summary>
+    public static (string Arn, ShardIterator Position) Parse(string text)
+    {
+        if (text.Split(Separator) is [var arn, var encoded] && Base64Url.IsValid(encoded))
+        {
+            var from = new WireReader(Base64Url.DecodeFromChars(encoded));
+            var position = new ShardIterator(
+                from.Fixed64(), from.Count(LogId.MaxShards), (long)(from.Number() & long.MaxValue), from.Count(LogPage.MaxEntries));
+            if (!from.Failed && position.Format(arn) == text) return (arn, position);
+        }
+
+        throw ApiException.Validation("Invalid ShardIterator");
+    }
+
+    /// <summary>Returns the text form, which ends with a checksum.</summary>
+    public string Format(string arn)
+    {
+        var to = new WireWriter(48);
+        to.Fixed64(Log);
+        to.Count(Shard);
+        to.Number((ulong)Page);
+        to.Count(Index);
+        to.Fixed64(StableHash.Of(to.Written, StableHash.Of(arn)));
+        return arn + Separator + Base64Url.EncodeToString(to.Written);
+    }
+}

@@ -1,0 +1,213 @@
+using System.Text.Json;
+using Dynamo.Core;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>Backups and point-in-time restores, with writes and faults at chosen moments.</summary>
+public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
+{
+    [Fact]
+    public async Task A_restore_undoes_overwrites_deletes_and_inserts()
+    {
+        var table = await RecoverableTable();
+        var time = await LatestTime(table);
+        await Client.Put(table, "a", "2");
+        await Client.Put(table, "a", "3");
+        await Client.Delete(table, "b");
+        await Client.Put(table, "c", "1");
+
+        var restored = await Restore(table, $"'RestoreDateTime':{time}");
+
+        Assert.Equal("ResourceNotFoundException", await Client.Fail("Scan", $"'TableName':'{restored}'"));
+        Assert.Equal("CREATING", (await Client.Call("DescribeTable", $"'TableName':'{restored}'")).Text("Table.TableStatus"));
+        await Fill(restored);
+        Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
+        Assert.Equal(["a=3", "c=1"], await Client.Items(table));
+        Assert.Empty((await Catalog.Describe(table)).Holds);
+    }
+
+    [Fact]
+    public async Task A_backup_has_the_writes_before_it_and_none_that_its_copy_meets()
+    {
+        var (table, _) = await Client.CreateTable(viewType: null);
+        await Client.Put(table, "a", "1");
+
+        var arn = await Backup(table);
+        Node.Before(static request => request is ScanRequest, async () =>
+        {
+            await Client.Put(table, "a", "2");
+            await Client.Put(table, "b", "2");
+        });
+        Assert.Equal("BackupInUseException", await Client.Fail("RestoreTableFromBackup", $"'BackupArn':'{arn}','TargetTableName':'early'"));
+        await Fill(table);
+
+        Assert.False((await Catalog.Describe(table)).IsCapturing);
+        await Client.Call("DeleteTable", $"'TableName':'{table}'");
+        await Maintain(table);
+        Assert.Equal("AVAILABLE", (await DescribeBackup(arn)).Text("BackupDetails.BackupStatus"));
+        await Client.Call("RestoreTableFromBackup", $"'BackupArn':'{arn}','TargetTableName':'{table}'");
+        Assert.Equal("BackupInUseException", await Client.Fail("DeleteBackup", $"'BackupArn':'{arn}'"));
+        await Fill(table);
+        Assert.Equal(["a=1"], await Client.Items(table));
+    }
+
+    [Fact]
+    public async Task A_deleted_backup_is_purged()
+    {
+        var table = await RecoverableTable();
+        var arn = await Backup(table);
+        await Fill(table);
+        var id = (await Catalog.ListArchive(table)).Single().Id;
+        Assert.Equal("2", (await DescribeBackup(arn)).Text("SourceTableDetails.ItemCount"));
+
+        await Client.Call("DeleteBackup", $"'BackupArn':'{arn}'");
+        await Maintain(table);
+
+        Assert.Equal("BackupNotFoundException", await Client.Fail("DescribeBackup", $"'BackupArn':'{arn}'"));
+        Assert.Contains(await Catalog.ListDeleted(), deleted => deleted.Id == id);
+    }
+
+    [Fact]
+    public async Task A_deleted_table_stays_restorable_beside_its_successor_until_its_backup_is_deleted()
+    {
+        var table = await RecoverableTable();
+        var (time, id) = (await LatestTime(table), (await Catalog.Describe(table)).Id);
+        await Client.Put(table, "a", "2");
+        await Client.Call("DeleteTable", $"'TableName':'{table}'");
+        await Client.CreateTable(viewType: null, table);
+        await Maintain(table, streamRetention: TimeSpan.FromSeconds(-1));
+        Assert.DoesNotContain(await Catalog.ListDeleted(), deleted => deleted.Id == id);
+        Assert.Empty((await Client.Call("ListBackups", $"'TableName':'{table}'")).List("BackupSummaries"));
+        var arn = (await Client.Call("ListBackups", $"'TableName':'{table}','BackupType':'SYSTEM'"))
+            .List("BackupSummaries").Single().Text("BackupArn");
+
+        var (earlier, last) = (await Restore(table, $"'RestoreDateTime':{time}"), TestCluster.NewTableName());
+        await Client.Call("RestoreTableFromBackup", $"'BackupArn':'{arn}','TargetTableName':'{last}'");
+        await Task.WhenAll(Fill(earlier), Fill(last));
+
+        Assert.Equal(["a=1", "b=1"], await Client.Items(earlier));
+        Assert.Equal(["a=2", "b=1"], await Client.Items(last));
+        await Client.Call("DeleteBackup", $"'BackupArn':'{arn}'");
+        await Maintain(table);
+        Assert.Contains(await Catalog.ListDeleted(), deleted => deleted.Id == id);
+        Assert.Empty(await Catalog.ListArchive(table));
+    }
+
+    [Fact]
+    public async Task An_interrupted_restore_begins_again_in_another_bucket()
+    {
+        var table = await RecoverableTable();
+        var restored = await Restore(table, "'UseLatestRestorableTime':true");
+        var first = (await Catalog.Describe(restored)).Id;
+        await Client.Put(table, "c", "1");
+        using var death = new CancellationTokenSource();
+        Node.Before(static request => request is LogExtentRequest, death.CancelAsync);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Fill(restored, death.Token));
+
+        await Fill(restored);
+
+        Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
+        Assert.Contains(await Catalog.ListDeleted(), deleted => deleted.Id == first);
+    }
+
+    [Fact]
+    public async Task A_write_with_an_unknown_outcome_is_repeated_with_its_token()
+    {
+        var restored = await Restore(await RecoverableTable(), "'UseLatestRestorableTime':true");
+        Node.Once(static request => request is CommitRequest, static async execute =>
+        {
+            await execute();
+            return InterceptedNode.Unknown;
+        });
+
+        await Fill(restored);
+
+        Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
+        Assert.Contains(Node.Requests.OfType<CommitRequest>().CountBy(static commit => commit.Token!), static n => n.Value == 2);
+    }
+
+    [Fact]
+    public async Task A_restore_whose_history_was_replaced_is_abandoned_instead_of_published()
+    {
+        var table = await RecoverableTable();
+        var restored = await Restore(table, "'UseLatestRestorableTime':true");
+        await Client.Put(table, "a", "2");
+        await Outdate(table);
+
+        await Assert.ThrowsAsync<CopyImpossibleException>(() => Fill(restored));
+
+        await Eventually("the table is removed", async () => await Catalog.Read(restored) is null);
+        Assert.Empty((await Catalog.Describe(table)).Holds);
+    }
+
+    [Fact]
+    public async Task Recovery_has_no_restorable_time_until_capture_is_complete_and_none_before_it()
+    {
+        var (table, _) = await Client.CreateTable(viewType: null);
+        Task<string> Fail(string when) =>
+            Client.Fail("RestoreTableToPointInTime", $"'SourceTableName':'{table}','TargetTableName':'never',{when}");
+        Assert.Equal("PointInTimeRecoveryUnavailableException", await Fail("'UseLatestRestorableTime':true"));
+
+        var enabled = await SetRecovery(table, "true,'RecoveryPeriodInDays':7");
+        Assert.Equal(("ENABLED", "7"), (enabled.Text("PointInTimeRecoveryStatus"), enabled.Text("RecoveryPeriodInDays")));
+        Assert.Null(enabled.At("EarliestRestorableDateTime"));
+        await Complete(table);
+
+        var earliest = (await SetRecovery(table, "true")).GetProperty("EarliestRestorableDateTime").GetDecimal();
+        Assert.Equal("InvalidRestoreTimeException", await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest - 0.001m}")));
+        Assert.Equal("InvalidRestoreTimeException", await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest + 3600}")));
+        Assert.Equal("ValidationException", await Fail("'UseLatestRestorableTime':false"));
+        await Fill(await Restore(table, FormattableString.Invariant($"'RestoreDateTime':{earliest}")));
+    }
+
+    [Fact]
+    public async Task Disabling_recovery_frees_the_history()
+    {
+        var table = await RecoverableTable();
+        await Client.SetStream(table, null);
+        await Maintain(table, streamRetention: TimeSpan.FromSeconds(-1));
+        Assert.NotEqual(0, await LogBytes(table));
+
+        await SetRecovery(table, "false");
+        await Maintain(table);
+
+        Assert.Equal(0, await LogBytes(table));
+    }
+
+    private async Task<string> RecoverableTable()
+    {
+        var (table, _) = await Client.CreateTable();
+        await SetRecovery(table, "true");
+        await Client.Put(table, "a", "1");
+        await Client.Put(table, "b", "1");
+        return table;
+    }
+
+    private async Task<JsonElement> SetRecovery(string table, string members) => (await Client.Call(
+        "UpdateContinuousBackups",
+        $"'TableName':'{table}','PointInTimeRecoverySpecification':{{'PointInTimeRecoveryEnabled':{members}}}"))
+        .At("ContinuousBackupsDescription.PointInTimeRecoveryDescription")!.Value;
+
+    // Times are rounded up to a millisecond, so the next write must wait for a later one.
+    private async Task<string> LatestTime(string table)
+    {
+        async Task<string> Read() => (await Client.Call("DescribeContinuousBackups", $"'TableName':'{table}'"))
+            .Text("ContinuousBackupsDescription.PointInTimeRecoveryDescription.LatestRestorableDateTime");
+        var time = await Read();
+        await Eventually("the time has passed", async () => await Read() != time);
+        return time;
+    }
+
+    private async Task<string> Restore(string table, string when)
+    {
+        var target = TestCluster.NewTableName();
+        await Client.Call("RestoreTableToPointInTime", $"'SourceTableName':'{table}','TargetTableName':'{target}',{when}");
+        return target;
+    }
+
+    private async Task<string> Backup(string table) =>
+        (await Client.Call("CreateBackup", $"'TableName':'{table}','BackupName':'nightly'")).Text("BackupDetails.BackupArn");
+
+    private async Task<JsonElement> DescribeBackup(string arn) =>
+        (await Client.Call("DescribeBackup", $"'BackupArn':'{arn}'")).GetProperty("BackupDescription");
+}
