@@ -9,6 +9,9 @@ public sealed record NodeSettings
     /// <summary>The timeout of a request that specifies none, 1 ms..1 h; 10 s by default.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>The time for which the records of a DynamoDB stream stay, 1 min..35 days; 24 h by default.</summary>
+    public TimeSpan StreamRetention { get; init; } = TimeSpan.FromHours(24);
+
     /// <summary>The time after which a fallback replaces a slow replica, 1 ms..1 min; 500 ms by default.</summary>
     public TimeSpan ReplicaTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 

@@ -28,7 +28,7 @@ internal sealed class DynamoDbService
     public TimeSpan RequestTimeout { get; }
 
     /// <summary>The time for which a stream's records can be read.</summary>
-    public TimeSpan StreamRetention { get; init; } = TimeSpan.FromHours(24);
+    public TimeSpan StreamRetention { get; init; } = NodeSettings.Standard.StreamRetention;
 
     public Catalog Catalog { get; }
 
