@@ -1,33 +1,43 @@
+using Microsoft.AspNetCore.Http;
+
 namespace Dynamo.DynamoDb;
 
-/// <summary>A node's DynamoDB API: its port and its background sweep. Dispose it to stop it.</summary>
-internal sealed class DynamoDbServer : IAsyncDisposable
+/// <summary>A node's DynamoDB API: its port, if any, and its background sweep. Dispose it to stop it.</summary>
+internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
 {
-    private readonly HttpServer _server;
+    private readonly HttpServer? _server;
     private readonly ApiDispatcher _dispatcher;
     private readonly Secrets _secrets;
     private readonly CancellationTokenSource _stopping = new();
-    private Task _sweep = Task.CompletedTask;
+    private readonly Lazy<Task> _sweep;
     private int _disposed;
 
-    private DynamoDbServer(HttpServer server, ApiDispatcher dispatcher, Secrets secrets)
+    private DynamoDbServer(DynamoDbService service, HttpOptions options, Secrets secrets, HttpServer? server)
     {
         _server = server;
-        _dispatcher = dispatcher;
+        _dispatcher = new ApiDispatcher(service, options, secrets);
         _secrets = secrets;
+        _sweep = new(() => Task.Run(() => service.Sweeper.Run(_stopping.Token)));
     }
 
-    /// <summary>The endpoint for local clients, such as <c>http://127.0.0.1:8000</c>.</summary>
-    public string Url => _server.Url;
+    /// <summary>The endpoint for local clients, such as <c>http://127.0.0.1:8000</c>; "" without a port.</summary>
+    public string Url => _server?.Url ?? "";
+
+    /// <summary>Creates the API of a node that has no DynamoDB port, for its console.</summary>
+    /// <param name="node">The node to serve.</param>
+    /// <param name="http">The node's HTTP settings.</param>
+    /// <param name="settings">The node's request timeout and stream retention.</param>
+    public static DynamoDbServer WithoutPort(INodePort node, HttpOptions http, NodeSettings settings) => new(
+        ServiceOf(node, http, settings), http, new Secrets(node, new HttpOptions(), "The console"), server: null);
 
     /// <summary>Starts the server. The node is not disposed with it.</summary>
     /// <param name="node">The node to serve.</param>
     /// <param name="http">The node's HTTP settings, with the DynamoDB port.</param>
     /// <param name="keys">The access keys. Without any, every request is accepted.</param>
-    /// <param name="requestTimeout">The time that one call may take.</param>
+    /// <param name="settings">The node's request timeout and stream retention.</param>
     /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoDbServer> StartAsync(
-        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, TimeSpan requestTimeout)
+        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, NodeSettings settings)
     {
         if ((http.Validate()?.Message ?? Validate(keys, http.RequiresToken)) is { } error)
             throw new HttpStartException(error);
@@ -39,12 +49,11 @@ internal sealed class DynamoDbServer : IAsyncDisposable
         };
         var address = await DynamoHttp.Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The DynamoDB port");
-        var service = new DynamoDbService(node, options.Time, options.Log, requestTimeout);
-        var dispatcher = new ApiDispatcher(service, options, secrets);
-        var started = new DynamoDbServer(new HttpServer(address, options, secrets), dispatcher, secrets);
+        var server = new HttpServer(address, options, secrets);
+        var started = new DynamoDbServer(ServiceOf(node, options, settings), options, secrets, server);
         try
         {
-            await started._server.StartAsync(dispatcher, CancellationToken.None).ConfigureAwait(false);
+            await server.StartAsync(started._dispatcher, CancellationToken.None).ConfigureAwait(false);
         }
         catch
         {
@@ -52,8 +61,7 @@ internal sealed class DynamoDbServer : IAsyncDisposable
             throw;
         }
 
-        var stopping = started._stopping.Token;
-        started._sweep = Task.Run(() => service.Sweeper.Run(stopping));
+        started.StartSweep();
         return started;
     }
 
@@ -75,6 +83,14 @@ internal sealed class DynamoDbServer : IAsyncDisposable
                 + "any client that reaches the port can read and write all tables.";
     }
 
+    /// <inheritdoc/>
+    public Task Serve(HttpContext http, Grant grant)
+    {
+        // If no node has a port, nothing else would count, restore or purge the console's tables.
+        StartSweep();
+        return _dispatcher.Serve(http, grant);
+    }
+
     /// <summary>Stops the sweep, rejects new requests and waits for in-flight ones. Call it before disposing.</summary>
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => Task.WhenAll(_dispatcher.Drain(limit), _stopping.CancelAsync());
@@ -85,8 +101,13 @@ internal sealed class DynamoDbServer : IAsyncDisposable
         if (Interlocked.Exchange(ref _disposed, 1) == 1) return;
         // The token source has no timer, and is not disposed, so that a late Drain still works.
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _server.DisposeAsync().ConfigureAwait(false);
-        await _sweep.ConfigureAwait(false);
+        if (_server is not null) await _server.DisposeAsync().ConfigureAwait(false);
+        if (_sweep.IsValueCreated) await _sweep.Value.ConfigureAwait(false);
         _secrets.Dispose();
     }
+
+    private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings) =>
+        new(node, http.Time, http.Log, settings.RequestTimeout) { StreamRetention = settings.StreamRetention };
+
+    private void StartSweep() => _ = _sweep.Value;
 }

@@ -198,6 +198,8 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     internal async Task Serve(int port, int? riakPort, EmbeddedOptions options)
     {
         var httpOptions = HttpOptionsOf(port, options);
+        _dynamoDb ??= DynamoDbServer.WithoutPort(_port, httpOptions, options.Settings);
+        _port.TableApi = _dynamoDb;
         _http = await DynamoHttp.StartAsync(_port, httpOptions).ConfigureAwait(false);
         if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, httpOptions with { Port = at }).ConfigureAwait(false);
     }
@@ -206,9 +208,11 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     {
         try
         {
-            _dynamoDb = await DynamoDbServer.StartAsync(
-                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings.RequestTimeout)
+            var withoutPort = _dynamoDb;
+            _port.TableApi = _dynamoDb = await DynamoDbServer.StartAsync(
+                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings)
                 .ConfigureAwait(false);
+            if (withoutPort is not null) await withoutPort.DisposeAsync().ConfigureAwait(false);
         }
         catch (HttpStartException fault) when (isOptional)
         {

@@ -32,6 +32,8 @@ internal sealed class EmbeddedNodePort(
 
     public NodeTelemetry? Telemetry => _node?.Telemetry;
 
+    public ITableApi? TableApi { get; set; }
+
     public EmbeddedNode? Node
     {
         get => _node;

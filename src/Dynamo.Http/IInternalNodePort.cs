@@ -16,6 +16,9 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The node's telemetry; null while it is down.</summary>
     NodeTelemetry? Telemetry => null;
 
+    /// <summary>The node's DynamoDB API; null until it has started.</summary>
+    ITableApi? TableApi => null;
+
     /// <summary>Whether the node is about to stop, so that clients should not keep their connections.</summary>
     bool IsStopping => false;
 
@@ -38,6 +41,8 @@ internal static class NodePortExtensions
     public static ClusterView? View(this INodePort node) => (node as IInternalNodePort)?.View;
 
     public static NodeTelemetry? Telemetry(this INodePort node) => (node as IInternalNodePort)?.Telemetry;
+
+    public static ITableApi? TableApi(this INodePort node) => (node as IInternalNodePort)?.TableApi;
 
     public static bool IsStopping(this INodePort node) => node is IInternalNodePort { IsStopping: true };
 

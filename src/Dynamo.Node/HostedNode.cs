@@ -159,10 +159,11 @@ public sealed class HostedNode : IAsyncDisposable
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
-        if (_config.DynamoDbPort is { } dynamoDb)
-            _dynamoDb = await DynamoDbServer.StartAsync(
+        port.TableApi = _dynamoDb = _config.DynamoDbPort is { } dynamoDb
+            ? await DynamoDbServer.StartAsync(
                 port, options with { Port = dynamoDb }, [.. _config.DynamoDbAccessKeys.Select(AccessKeyOf)],
-                _config.Node.Settings.RequestTimeout).ConfigureAwait(false);
+                _config.Node.Settings).ConfigureAwait(false)
+            : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings);
         ConnectActorsToHttp();
         Ended = Supervise(port);
     }

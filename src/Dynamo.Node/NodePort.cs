@@ -21,6 +21,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     /// <summary>The first phase of a stop, during which the node is not ready.</summary>
     public ShutdownDelay? Shutdown { get; init; }
 
+    public ITableApi? TableApi { get; set; }
     public bool IsStopping => Shutdown is { HasBegun: true };
     public NodeId Self => _node.Self;
     public Founding Founding => _node.Founding;

@@ -34,7 +34,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     public Task ProcessRequestAsync(HttpContext context)
     {
         if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
-        if (context.Request.Method == "POST") return Serve(context);
+        if (context.Request.Method == "POST") return Serve(context, grant: null);
         if (context.Request.Method is "GET" or "HEAD") return CheckHealth(context);
         // This includes a browser's CORS preflight, so no web page may send X-Amz-Target to another origin.
         context.Response.Headers.Allow = "GET, HEAD, POST";
@@ -70,10 +70,15 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             .ConfigureAwait(false);
     }
 
-    private async Task Serve(HttpContext http)
+    /// <summary>Serves one call.</summary>
+    /// <param name="http">The request.</param>
+    /// <param name="grant">
+    /// The permission of a caller whose token and origin the HTTP port has checked, or null to check a signature.
+    /// </param>
+    public async Task Serve(HttpContext http, Grant? grant)
     {
         var target = http.Request.Headers["X-Amz-Target"].ToString();
-        var operation = ApiOperation.Find(target);
+        var operation = ApiOperation.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
         var telemetry = new CallTelemetry(service, http, operation);
         var requestId = $"{_requestIdPrefix}{Interlocked.Increment(ref _requests):X16}";
         using var response = new ResponseBody();
@@ -84,13 +89,14 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         var inFlight = Interlocked.Increment(ref _inFlight);
         try
         {
-            var signature = _authenticator.CheckHeaders(http.Request);
+            var signature = grant is null ? _authenticator.CheckHeaders(http.Request) : null;
             Admit(inFlight);
             var body = await ReadBody(http.Request).ConfigureAwait(false);
             var keys = signature is null ? null : _authenticator.Verify(signature, http.Request, body);
             http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
             if (operation is null) throw ApiOperation.Unknown(target);
-            var authorization = keys is null ? null : new Authorization(keys, operation);
+            var authorization = grant is not null ? new Authorization(grant, operation)
+                : keys is not null ? new Authorization(keys, operation) : null;
             if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization };

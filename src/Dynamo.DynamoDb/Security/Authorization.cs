@@ -2,7 +2,7 @@ using Dynamo.Platform;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The permissions of one signed call on each table.</summary>
+/// <summary>The permissions of one authenticated call on each table.</summary>
 /// <remarks>
 /// <see cref="RequestReader.TableNameOf"/> checks every table that a request names, before it is looked up. An
 /// operation that could reach a table in another way is closed to keys that are limited to tables, because they count
@@ -10,7 +10,7 @@ namespace Dynamo.DynamoDb;
 /// </remarks>
 internal sealed class Authorization
 {
-    private readonly string _keyId;
+    private readonly string _caller;
     private readonly List<AccessToken> _keys;
     private readonly ApiOperation _operation;
 
@@ -19,8 +19,20 @@ internal sealed class Authorization
     /// <param name="operation">The operation.</param>
     /// <exception cref="ApiException">The keys do not allow the operation on any table.</exception>
     public Authorization(List<AccessToken> keys, ApiOperation operation)
+        : this($"access key {keys[0].Name}", keys, operation)
     {
-        _keyId = keys[0].Name;
+    }
+
+    /// <summary>Authorizes an operation for a token of the HTTP port, whose permission applies to all tables.</summary>
+    /// <exception cref="ApiException">The token does not allow the operation.</exception>
+    public Authorization(Grant grant, ApiOperation operation)
+        : this($"token \"{grant.Name}\"", [new AccessToken(grant.Name, grant.Permission)], operation)
+    {
+    }
+
+    private Authorization(string caller, List<AccessToken> keys, ApiOperation operation)
+    {
+        _caller = caller;
         _keys = operation.ChecksTables ? keys : keys.FindAll(static key => key.Tables is null);
         _operation = operation;
         if (_keys.Count == 0) throw Denied(". This operation requires a key that is not limited to tables.");
@@ -54,5 +66,5 @@ internal sealed class Authorization
         key.Tables is null || key.Tables.Any(pattern => TablePattern.Matches(pattern, table)) ? key.May : Right.None);
 
     private ApiException Denied(string reason) => ApiException.AccessDenied(
-        $"The access key {_keyId} is not authorized to perform: dynamodb:{_operation.Name}{reason}");
+        $"The {_caller} is not authorized to perform: dynamodb:{_operation.Name}{reason}");
 }

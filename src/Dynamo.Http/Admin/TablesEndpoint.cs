@@ -2,9 +2,14 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Http;
 
-/// <summary>GET /admin/tables: the tables of the DynamoDB API, whether or not this node serves that API.</summary>
+/// <summary>The tables of the DynamoDB API, whether or not this node has a port for that API.</summary>
 internal static class TablesEndpoint
 {
+    /// <summary>Handles POST /admin/dynamodb. The operation demands any permission beyond reading.</summary>
+    public static Task Call(HttpRequestContext ctx) => ctx.Node.TableApi()?.Serve(ctx.Http, ctx.Grant)
+        ?? HttpResponses.Failure(ctx, new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started."));
+
+    /// <summary>Handles GET /admin/tables.</summary>
     public static async Task Get(HttpRequestContext ctx)
     {
         var listing = ctx.Node.Telemetry() is { } telemetry

@@ -10,7 +10,7 @@ if (link.get("node")) targetHeaders["X-Dynamo-Node"] = link.get("node");
 if (link.get("cluster")) targetHeaders["X-Dynamo-Cluster"] = link.get("cluster");
 let pinnedNode = "";
 
-// Pins admin writes to the displayed node, in case a proxy routes them to a different one. Any node can edit a key.
+// Pins admin writes to the displayed node, in case a proxy routes them to a different one. Any node can serve data.
 export function pinNode(self) {
   pinnedNode = self;
 }
@@ -45,7 +45,7 @@ class NetworkError extends Error {
 
 export async function request(path, { method = "GET", headers = {}, body } = {}) {
   const allHeaders = { Accept: "application/json", ...targetHeaders, ...headers };
-  if (pinnedNode && method !== "GET" && path.startsWith("/admin/") && !path.startsWith("/admin/edit/")) allHeaders["X-Dynamo-Node"] = pinnedNode;
+  if (pinnedNode && method !== "GET" && /^\/admin\/(?!edit\/|dynamodb$)/.test(path)) allHeaders["X-Dynamo-Node"] = pinnedNode;
   if (token) allHeaders.Authorization = `Bearer ${token}`;
   let response;
   let text;
@@ -63,7 +63,7 @@ export async function request(path, { method = "GET", headers = {}, body } = {})
     const mayHaveApplied = response.headers.get("X-Dynamo-Outcome") === "unknown";
     throw new HttpError(response.status, text.trim() || `HTTP status ${response.status}.`, mayHaveApplied);
   }
-  return text && response.headers.get("Content-Type")?.startsWith("application/json") ? JSON.parse(text) : null;
+  return text && /^application\/(x-amz-)?json/.test(response.headers.get("Content-Type")) ? JSON.parse(text) : null;
 }
 
 export const post = (path, body) => request(path, {

@@ -9,11 +9,12 @@ import { clock, plural } from "./format.js";
 import { setCluster, listenForKeys, openKey } from "./keys.js";
 import { drawLink, addLinkBanner } from "./link.js";
 import { drawMembership, listenForChanges } from "./membership.js";
+import { listenForNewTables } from "./new-table.js";
 import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
 import { addSafetyBanners, drawSafety } from "./safety.js";
-import { refreshTables } from "./tables.js";
+import { openTables, refreshTables } from "./tables.js";
 import { drawTraffic } from "./traffic.js";
 import { drawTypes, listenForTypes } from "./types.js";
 
@@ -189,10 +190,10 @@ function route(event) {
   }
   // Wait for the first response, which reveals whether a token is required.
   if (!state.opened) return;
+  openTables(current === "tables" ? address.split("/").slice(1) : null);
   if (view === "find" && bucket) openFind(address.split("/").slice(1), type, prefix);
   else if (current === "keys" && key !== undefined) openKey(bucket, key, type);
   else if (current === "keys" && (event || !$("key-result").hasChildNodes())) openBuckets(type);
-  else if (current === "tables") refreshTables();
   else if (current === "types") poll();
   else if (current === "ring") refreshOverview();
 }
@@ -202,6 +203,7 @@ document.addEventListener("visibilitychange", () => { if (!document.hidden) poll
 document.querySelector(".skip").onclick = (event) => { event.preventDefault(); $("main").focus(); };
 listenForKeys();
 listenForFinds();
+listenForNewTables();
 listenForTypes(poll);
 listenForChanges(poll);
 route();

@@ -1,37 +1,85 @@
-// The view of the DynamoDB API's tables. It is read-only, because tables change only through that API.
+// The Tables view: the list of the DynamoDB API's tables, or the page of one.
 import { $, h, show, table } from "./dom.js";
 import { request } from "./api.js";
 import { bytes, count } from "./format.js";
+import { button, statusChip } from "./forms.js";
+import { TablePage } from "./table-page.js";
 
-const TABLE_TYPE = "dynamodb-tables.written-only-through-the-dynamodb-api-of-this-cluster";
-let isFetching = false;
+const FIRST_ROWS = 100;
+// A listing reads every table's statistics. The next waits this many times as long as the last one took.
+const REST_FACTOR = 10;
+const list = { tables: null, showsAll: false, isFetching: false, dueAt: 0 };
+let page = null;
 
-// The name of the tables' bucket type is too long for a tab or a table cell.
-export const typeLabel = (name) => name.replace(TABLE_TYPE, "dynamodb-tables…");
+// path is the rest of #tables[/name[/tab]], or null if another view is shown.
+export function openTables(path) {
+  const [name, tab] = path ?? [];
+  // Going to #tables, which is also an element's id, has already cleared the focus.
+  const hadFocus = page !== null || $("view-tables").contains(document.activeElement);
+  $("table-list").hidden = Boolean(name);
+  $("table-page").hidden = !name;
+  if (name && page?.name === name) {
+    page.openTab(tab);
+    return;
+  }
+  page?.close();
+  page = name ? new TablePage(name, tab) : null;
+  if (hadFocus && path) $(name ? "head-table" : "head-all-tables").focus();
+  list.dueAt = 0;
+  refreshTables();
+}
 
 // The catalog needs a majority, so it is fetched beside the poll, and only while this view is visible.
-export async function refreshTables() {
-  if ($("view-tables").hidden || isFetching) return;
-  isFetching = true;
+export function refreshTables() {
+  if ($("view-tables").hidden) return;
+  if (page) page.refreshIfDue();
+  else if (!list.isFetching && performance.now() >= list.dueAt) fetchList();
+}
+
+async function fetchList() {
+  const startedAt = performance.now();
+  list.isFetching = true;
+  list.dueAt = Infinity;
   try {
-    const { tables } = await request("/admin/tables");
-    show($("tables"), tables.length === 0
-      ? h("p", { class: "quiet" }, "There are no tables. Create one with an AWS SDK or the AWS CLI.")
-      : [table("tables", columns, tables, ({ name }) => ({ "data-key": name })),
-        h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep.")]);
+    list.tables = (await request("/admin/tables")).tables;
+    drawList();
+    // The user may have created or deleted a table meanwhile, which makes the next listing due at once.
+    list.dueAt = Math.min(list.dueAt, performance.now() + REST_FACTOR * (performance.now() - startedAt));
   } catch (error) {
+    list.tables = null;
+    list.dueAt = 0;
     show($("tables"), h("p", { class: "wrong", role: "alert" }, `The tables cannot be listed: ${error.message}`));
   } finally {
-    isFetching = false;
+    list.isFetching = false;
   }
 }
+
+function drawList() {
+  if (!list.tables) return;
+  const filter = $("table-filter").value.trim().toLowerCase();
+  const matches = list.tables.filter(({ name }) => name.toLowerCase().includes(filter));
+  const shown = list.showsAll ? matches : matches.slice(0, FIRST_ROWS);
+  show($("tables"), matches.length === 0
+    ? h("p", { class: "quiet" }, list.tables.length === 0 ? "There are no tables." : "No table has such a name.")
+    : [table("tables", columns, shown, ({ name }) => ({ "data-key": name })),
+      h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep."),
+      shown.length < matches.length && h("div", { class: "buttons" }, button("all-tables", `Show all ${count(matches.length)} tables`, showAll))]);
+}
+
+function showAll() {
+  list.showsAll = true;
+  drawList();
+  $("tables").querySelectorAll("a")[FIRST_ROWS].focus();
+}
+
+$("table-filter").oninput = drawList;
 
 const describeIndex = ({ name, local, backfilling }) => h("div", null,
   `${name} (${local ? "local" : "global"}) `, backfilling && h("span", { class: "chip busy" }, "backfilling"));
 
 const columns = [
-  { title: "Table", cell: ({ name }) => name },
-  { title: "State", cell: ({ status }) => h("span", { class: `chip ${status === "ACTIVE" ? "good" : "busy"}` }, status.toLowerCase()) },
+  { title: "Table", cell: ({ name }) => h("a", { href: `#tables/${name}` }, name) },
+  { title: "State", cell: ({ status }) => statusChip(status) },
   { title: "Key", cell: ({ keys }) => keys.join(", ") },
   { title: "Items", class: "number", cell: ({ items }) => (items === undefined ? "–" : count(items)) },
   { title: "Size", class: "number", cell: (row) => (row.bytes === undefined ? "–" : bytes(row.bytes)) },

@@ -1,7 +1,7 @@
 // The bucket types view: lists, creates and activates types.
 import { $, announce, h, show, table } from "./dom.js";
 import { request, post } from "./api.js";
-import { typeLabel } from "./tables.js";
+import { TABLE_TYPE } from "./dynamodb.js";
 
 const datatypeLabels = { set: "sets", map: "maps", counter: "counters", gset: "grow-only sets", hll: "HyperLogLogs" };
 let refresh = () => {};
@@ -24,6 +24,9 @@ export async function drawTypes() {
   const { types } = await request("/admin/types");
   show($("types"), table("types", columns, types, ({ name }) => ({ "data-key": name, title: typeLabel(name) !== name && name })));
 }
+
+// The name of the tables' bucket type is too long for a table cell.
+const typeLabel = (name) => name.replace(TABLE_TYPE, "dynamodb-tables…");
 
 const columns = [
   { title: "Type", cell: ({ name }) => typeLabel(name) },

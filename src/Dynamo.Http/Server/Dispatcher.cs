@@ -122,7 +122,7 @@ internal sealed class Dispatcher : IAsyncDisposable
         HttpTraces.SetRoute(route, target.Segments);
         // Shed load before reading the body.
         if (route.AccessesKeys && _node.Refusal() is { } overloaded) return HttpResponses.Overloaded(http, overloaded.Message);
-        var ctx = new HttpRequestContext(http, _node, _options, target);
+        var ctx = new HttpRequestContext(http, _node, _options, target) { Grant = grant };
         return route.IsEndless ? RunEndless(ctx, route, needed) : RunRoute(ctx, route);
     }
 

@@ -17,6 +17,9 @@ internal sealed class HttpRequestContext(HttpContext http, INodePort node, HttpO
 
     public RequestTarget Target { get; } = target;
 
+    /// <summary>The caller's permission, which is at least the one that the route requires.</summary>
+    public Grant Grant { get; init; } = Grant.Anonymous;
+
     /// <summary>The bucket type, and whether the request names its sorted buckets.</summary>
     public BucketScope Scope { get; set; } = new(TypedBucket.Default);
 

@@ -89,6 +89,7 @@ internal sealed class Routes(MinuteWindow window)
     private readonly Route _settings = new(ReadOrSet, 0, 0, SettingsEndpoint.Run);
     private readonly Route _types = new(Read, 0, 0, TypeEndpoints.List);
     private readonly Route _tables = new(Read, 0, 0, TablesEndpoint.Get);
+    private readonly Route _tableCall = new(new((Right.Read, "POST")), 0, 0, TablesEndpoint.Call);
     private readonly Route _typeChange = new(Administer, 0, 0, TypeEndpoints.Change);
     private readonly Route _live = new(Open, 0, 0, HealthEndpoints.Live);
     private readonly Route _ready = new(Open, 0, 0, HealthEndpoints.Ready);
@@ -155,6 +156,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "versions", "replace"] => _replaceVersion,
         ["admin", "versions", "limit"] => _versionLimit,
         ["admin", "tables"] => _tables,
+        ["admin", "dynamodb"] => _tableCall,
         ["admin", "types"] => _types,
         ["admin", "types", "create" or "update" or "activate" or "accept-loss"] => _typeChange,
         ["health", "live"] => _live,

@@ -54,7 +54,7 @@ public sealed class HostingTests
     {
         await using var cluster = await EmbeddedCluster.StartAsync(OneNode with { DynamoDbPort = null });
         await using var server = await DynamoDbServer.StartAsync(
-            cluster["node1"].Port, new HttpOptions { MaxConcurrentRequests = 1 }, [], TimeSpan.FromSeconds(10));
+            cluster["node1"].Port, new HttpOptions { MaxConcurrentRequests = 1 }, [], NodeSettings.Standard);
         using var slow = new TcpClient();
         await slow.ConnectAsync(IPAddress.Loopback, new Uri(server.Url).Port);
         using var reader = new StreamReader(slow.GetStream());

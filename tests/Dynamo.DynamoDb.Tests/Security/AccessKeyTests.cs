@@ -206,7 +206,7 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
         }
 
         internal Task<DynamoDbServer> Serve(HttpOptions options, AccessKey key) =>
-            DynamoDbServer.StartAsync(_cluster["node1"].Port, options, [key], TimeSpan.FromSeconds(10));
+            DynamoDbServer.StartAsync(_cluster["node1"].Port, options, [key], Core.NodeSettings.Standard);
     }
 
     private sealed class Transport(Action<HttpRequestMessage>? change, string? authority) : HttpClientFactory

@@ -162,18 +162,18 @@ public sealed class ReadingTests(ConsoleFixture fixture) : BrowserTest(fixture)
         }
     }
 
-    private static async Task AssertContrast(WatchedPage page)
+    internal static async Task AssertContrast(WatchedPage page, int minElements = 31)
     {
         var found = await page.Page.EvaluateAsync<string[]>(LowContrastScript);
-        Assert.True(int.Parse(found[0]) > 30, $"only {found[0]} text elements were checked");
+        Assert.True(int.Parse(found[0]) >= minElements, $"only {found[0]} text elements were checked");
         Assert.Empty(found[1..]);
     }
 
-    private static async Task AssertFitsWidth(WatchedPage page, int width) => Assert.Equal(
+    internal static async Task AssertFitsWidth(WatchedPage page, int width) => Assert.Equal(
         width, await page.Page.EvaluateAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
 
     // Presses Tab until the element with this text or id has the focus, and checks that its outline is visible.
-    private static async Task TabTo(WatchedPage page, string name)
+    internal static async Task TabTo(WatchedPage page, string name)
     {
         for (var i = 0; i < 60; i++)
         {

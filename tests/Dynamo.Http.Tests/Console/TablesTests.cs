@@ -1,15 +1,16 @@
 using Dynamo.Core;
 using Dynamo.DynamoDb;
+using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
 namespace Dynamo.Console.Tests;
 
-/// <summary>DynamoDB tables in the console.</summary>
+/// <summary>The list of DynamoDB tables, and their absence from the Keys view.</summary>
 [Trait("Speed", "Slow")]
 public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
     [BrowserFact]
-    public async Task A_new_table_appears_with_its_key_and_indexes()
+    public async Task A_thousand_tables_are_listed_with_their_keys_and_indexes_and_not_as_buckets()
     {
         await using var cluster = await World.Start(1);
         var page = await Open();
@@ -25,7 +26,22 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         });
         await Expect(page["tables"].Locator("[data-key='orders'] td"))
             .ToHaveTextAsync(["active", "<b>id</b>", "0", "0 B", "by-id (global) backfilling", "–"]);
-        await page.Screenshot("tables");
+
+        foreach (var names in Enumerable.Range(1, 999).Select(static i => $"table-{i:000}").Chunk(32))
+            await Task.WhenAll(names.Select(name => catalog.Create(new TableDefinition(name, name, key, null))));
+        await Expect(page["all-tables"]).ToHaveTextAsync("Show all 1,000 tables");
+        await Expect(page["tables"].Locator("tbody tr")).ToHaveCountAsync(100);
+        await page["all-tables"].PressAsync("Enter");
+        await Expect(page["tables"].Locator("tbody tr")).ToHaveCountAsync(1000);
+        await Expect(page["tables"].Locator("[data-key='table-100'] a")).ToBeFocusedAsync();
+        await page["table-filter"].FillAsync("TABLE-999");
+        await page["tables"].GetByRole(AriaRole.Link).ClickAsync();
+        await Expect(page["table-facts"]).ToContainTextAsync("<b>id</b> (string)");
+
+        await page.Go(cluster["node1"].Url, "keys");
+        await Expect(page["key-result"].Locator(".tabs a")).ToHaveTextAsync(["default", "DynamoDB tables →"]);
+        await page.Go(cluster["node1"].Url, $"keys?type={TableType.Name}%3Asorted");
+        await Expect(page["table-list"]).ToBeVisibleAsync();
 
         await page.Go(cluster["node1"].Url, "types");
         await Expect(page["types"].Locator($"[data-key='{TableType.Name}'] th")).ToHaveTextAsync("dynamodb-tables…");

@@ -1,0 +1,10 @@
+using Microsoft.AspNetCore.Http;
+
+namespace Dynamo.Http;
+
+/// <summary>A node's DynamoDB API, as the HTTP port offers it to the console.</summary>
+internal interface ITableApi
+{
+    /// <summary>Serves one call in the DynamoDB protocol, with the permission of an authenticated token.</summary>
+    Task Serve(HttpContext http, Grant grant);
+}

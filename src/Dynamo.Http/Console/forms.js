@@ -1,0 +1,46 @@
+// The cards, fields and forms of the Tables view.
+import { h } from "./dom.js";
+
+// The heading can take the focus, when the control that had it is replaced.
+export const card = (id, title, ...content) => h("section", { class: "card", "aria-labelledby": `head-${id}` },
+  h("h3", { id: `head-${id}`, tabindex: -1 }, title), content);
+
+export const textInput = (properties) => h("input", { autocomplete: "off", spellcheck: "false", ...properties });
+
+// options is a list of [value, text].
+export const select = (properties, options) => h("select", properties, options.map(([value, text]) => h("option", { value }, text)));
+
+export const field = (label, control, className) => h("label", { class: className }, label, control);
+
+export const button = (id, text, onclick, className) => h("button", { type: "button", id, class: className, onclick }, text);
+
+export const errorLine = (id) => h("p", { id, class: "wrong", role: "alert" });
+
+// Returns a function that runs one action at a time, so that a double click writes once, and that shows its error.
+export function actionRunner(errorElement) {
+  let isBusy = false;
+  return async (action) => {
+    if (isBusy) return;
+    isBusy = true;
+    errorElement.textContent = "";
+    try {
+      await action();
+    } catch (error) {
+      errorElement.textContent = error.mayHaveApplied
+        ? `Outcome unknown (${error.message.replace(/\.$/, "")}). Check the result before you retry.` : error.message;
+    } finally {
+      isBusy = false;
+    }
+  };
+}
+
+// A form that runs an action, and shows its error in the element ID-wrong.
+export function actionForm(id, action, ...content) {
+  const error = errorLine(`${id}-wrong`);
+  const run = actionRunner(error);
+  return h("form", { id, class: "fields", onsubmit: (event) => { event.preventDefault(); run(action); } }, content, error);
+}
+
+export const submit = (text, className = "main") => h("button", { type: "submit", class: className }, text);
+
+export const statusChip = (status) => h("span", { class: `chip ${status === "ACTIVE" ? "good" : "busy"}` }, status.toLowerCase());

@@ -1,0 +1,72 @@
+// The tab that restores a table to a point in time, or deletes it.
+import { $, announce, h } from "./dom.js";
+import { call } from "./dynamodb.js";
+import { actionForm, card, field, submit, textInput } from "./forms.js";
+
+export function recoveryTab(page) {
+  const content = h("div");
+  let wasEnabled;
+
+  function update() {
+    const isEnabled = page.recovery ? page.recovery.PointInTimeRecoveryStatus === "ENABLED" : wasEnabled ?? false;
+    if (isEnabled === wasEnabled) return;
+    wasEnabled = isEnabled;
+    const hadFocus = content.contains(document.activeElement);
+    content.replaceChildren(isEnabled ? restoreForm(page) : enableForm(page));
+    if (hadFocus) $("head-restore").focus();
+  }
+
+  return {
+    update,
+    element: h("div", { class: "halves" }, card("restore", "Restore to a point in time", content), card("delete-table", "Delete the table", deleteForm(page))),
+  };
+}
+
+function enableForm(page) {
+  const enable = async () => {
+    await call("UpdateContinuousBackups", { TableName: page.name, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
+    await page.refresh();
+  };
+  return actionForm("enable-recovery", enable,
+    h("p", null, "Point-in-time recovery is off. Once it is on, the table can be restored to any later time."),
+    h("div", null, submit("Enable recovery")));
+}
+
+function restoreForm(page) {
+  const target = textInput({ id: "restore-name", required: true, value: `${page.name}-restored` });
+  const time = textInput({ id: "restore-time", placeholder: "empty for the latest time" });
+  const restore = async () => {
+    const name = target.value.trim();
+    const when = time.value.trim() === "" ? { UseLatestRestorableTime: true } : { RestoreDateTime: parseTime(time.value.trim()) };
+    await call("RestoreTableToPointInTime", { SourceTableName: page.name, TargetTableName: name, ...when });
+    announce(`The table ${name} is being restored.`);
+    location.hash = `#tables/${name}`;
+  };
+  return actionForm("restore", restore,
+    h("p", null, "The items are restored into a new table. This table does not change."),
+    h("div", { class: "pair" }, field("Name of the new table", target), field("Time in UTC (YYYY-MM-DD hh:mm:ss)", time)),
+    h("div", null, submit("Restore")));
+}
+
+// Returns seconds since 1970. It accepts the times that the page shows, so that one can be pasted, and ISO 8601.
+function parseTime(text) {
+  const [, date, clock, offset = "Z"] = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:UTC|Z|([+-]\d\d:\d\d))?$/i.exec(text) ?? [];
+  const milliseconds = date ? Date.parse(`${date}T${clock}${offset}`) : NaN;
+  // Browsers turn February 30 into a day of March.
+  if (Number.isNaN(milliseconds) || !new Date(date).toISOString().startsWith(date))
+    throw new Error(`"${text}" is not a valid time in the form YYYY-MM-DD hh:mm:ss.`);
+  return milliseconds / 1000;
+}
+
+function deleteForm(page) {
+  const name = textInput({ id: "delete-table-name", required: true });
+  const remove = async () => {
+    if (name.value.trim() !== page.name) throw new Error(`Not deleted: the name of this table is ${page.name}.`);
+    await call("DeleteTable", { TableName: page.name });
+    announce(`The table ${page.name} is deleted.`);
+    location.hash = "#tables";
+  };
+  return actionForm("delete-table", remove,
+    h("p", null, "This deletes all its items and indexes."), field("Type the table's name to confirm", name),
+    h("div", null, submit("Delete the table", "danger")));
+}

@@ -1,0 +1,135 @@
+// The page of one table: its definition, and tabs for its items, PartiQL, its stream, and restoring or deleting it.
+import { $, h, show, table as grid } from "./dom.js";
+import { call, indexesOf, keysOf, streamViews, timeOf, typeNames } from "./dynamodb.js";
+import { bytes, count } from "./format.js";
+import { card, statusChip } from "./forms.js";
+import { itemsTab, statementTab } from "./queries.js";
+import { recoveryTab } from "./recovery.js";
+import { streamTab } from "./stream.js";
+
+const REFRESH_MS = 10000;
+
+// A tab is a function of the page. It returns { element }, and may add update(), for a refreshed definition.
+const tabs = new Map([
+  ["items", ["Items", itemsTab]], ["partiql", ["PartiQL", statementTab]], ["stream", ["Stream", streamTab]],
+  ["recovery", ["Restore or delete", recoveryTab]],
+]);
+
+export class TablePage {
+  // The TableDescription, TimeToLiveDescription and PointInTimeRecoveryDescription; null until they are read.
+  table = null;
+  ttl = null;
+  recovery = null;
+  isClosed = false;
+  #tab = "";
+  #opened = new Map();
+  #dueAt = 0;
+  #lastRefresh = 0;
+  #summary = h("div", { id: "table-facts" }, h("p", { class: "quiet" }, "Reading the table …"));
+  #links = h("p", { class: "tabs", id: "table-tabs" });
+  #content = h("div");
+
+  constructor(name, tab) {
+    this.name = name;
+    $("table-page").replaceChildren(
+      h("p", { class: "crumbs" }, h("a", { href: "#tables" }, "Tables"), " / ", name),
+      card("table", name, this.#summary), this.#links, this.#content);
+    this.openTab(tab);
+  }
+
+  close() {
+    this.isClosed = true;
+    $("table-page").replaceChildren();
+  }
+
+  // A tab stays as the user left it, so that an edit survives a look at another.
+  openTab(tab) {
+    this.#tab = tabs.has(tab) ? tab : "items";
+    show(this.#links, this.table && [...tabs].map(([id, [title]]) =>
+      h("a", { href: `#tables/${this.name}/${id}`, "aria-current": id === this.#tab && "true" }, title)));
+    if (!this.table) return;
+    // A table that is being restored can only be deleted.
+    if (!this.#opened.has(this.#tab) && (this.table.TableStatus !== "CREATING" || this.#tab === "recovery")) {
+      const opened = tabs.get(this.#tab)[1](this);
+      this.#opened.set(this.#tab, opened);
+      this.#content.append(opened.element);
+    }
+    for (const [id, { element, update }] of this.#opened) {
+      element.hidden = id !== this.#tab;
+      update?.();
+    }
+  }
+
+  refreshIfDue() {
+    if (performance.now() >= this.#dueAt) this.refresh();
+  }
+
+  async refresh() {
+    const id = ++this.#lastRefresh;
+    const isCurrent = () => id === this.#lastRefresh && !this.isClosed;
+    this.#dueAt = Infinity;
+    try {
+      const named = { TableName: this.name };
+      const { Table } = await call("DescribeTable", named);
+      // The items can be browsed even if these fail, as they may during an upgrade.
+      const [ttl, backups] = await Promise.all(["DescribeTimeToLive", "DescribeContinuousBackups"].map((operation) => call(operation, named).catch(() => null)));
+      if (!isCurrent()) return;
+      // Another table has taken the name, so what the tabs show no longer applies.
+      if (this.table && this.table.TableId !== Table.TableId) {
+        this.#opened.clear();
+        this.#content.replaceChildren();
+      }
+      this.table = Table;
+      this.ttl = ttl?.TimeToLiveDescription;
+      this.recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
+      this.#dueAt = isChanging(this) ? 0 : performance.now() + REFRESH_MS;
+      show(this.#summary, Table.RestoreSummary?.RestoreInProgress && restoreBanner(Table.RestoreSummary), facts(this), indexes(Table));
+      this.openTab(this.#tab);
+    } catch (error) {
+      if (!isCurrent()) return;
+      this.#dueAt = 0;
+      show(this.#summary, h("p", { class: "wrong", role: "alert" },
+        error.code === "ResourceNotFoundException" ? "There is no such table." : `The table cannot be read: ${error.message}`));
+    }
+  }
+}
+
+const isChanging = ({ table, recovery }) => table.TableStatus !== "ACTIVE" || indexesOf(table).some((index) => index.Backfilling)
+  || (recovery?.PointInTimeRecoveryStatus === "ENABLED" && !recovery.EarliestRestorableDateTime);
+
+const restoreBanner = ({ SourceTableArn, RestoreDateTime }) => h("p", { class: "banner busy" },
+  `Restoring ${SourceTableArn.split("/").at(-1)} as of ${timeOf(RestoreDateTime)}. The items appear when that is complete.`);
+
+const describeKeys = (keys, isSort) => keys.filter((key) => key.isSort === isSort)
+  .map(({ name, type }) => `${name} (${typeNames[type]})`).join(", ") || "none";
+
+function facts({ table, ttl, recovery }) {
+  const fact = (title, ...content) => h("div", null, h("dt", null, title), h("dd", null, content));
+  const stream = table.StreamSpecification;
+  return h("dl", { class: "summary" },
+    fact("State", statusChip(table.TableStatus)),
+    fact("Partition key", describeKeys(keysOf(table), false)), fact("Sort key", describeKeys(keysOf(table), true)),
+    fact("Items at the last sweep", `${count(table.ItemCount)} (${bytes(table.TableSizeBytes)})`),
+    fact("TTL attribute", !ttl ? "unknown" : ttl.TimeToLiveStatus === "ENABLED" ? ttl.AttributeName : "none"),
+    fact("Stream", stream?.StreamEnabled ? streamViews[stream.StreamViewType] : "off"),
+    fact("Recovery window", recoveryWindow(recovery)));
+}
+
+function recoveryWindow(recovery) {
+  if (!recovery) return "unknown";
+  if (recovery.PointInTimeRecoveryStatus !== "ENABLED") return "off";
+  const { EarliestRestorableDateTime: earliest, LatestRestorableDateTime: latest } = recovery;
+  return earliest && latest ? [h("div", null, `${timeOf(earliest)} to`), h("div", null, timeOf(latest))] : "starting";
+}
+
+const projections = { ALL: () => "all attributes", KEYS_ONLY: () => "keys", INCLUDE: (names) => `keys, ${names.join(", ")}` };
+
+const indexes = (table) => indexesOf(table).length > 0 && h("div", { class: "scrolls" }, grid("indexes", [
+  { title: "Index", cell: (index) => index.IndexName },
+  { title: "Kind", cell: (index) => [index.IndexStatus ? "global " : "local", index.Backfilling && h("span", { class: "chip busy" }, "backfilling")] },
+  { title: "Partition key", cell: (index) => describeKeys(keysOf(table, index), false) },
+  { title: "Sort key", cell: (index) => describeKeys(keysOf(table, index), true) },
+  { title: "Projection", cell: ({ Projection }) => projections[Projection.ProjectionType](Projection.NonKeyAttributes) },
+  { title: "Items", class: "number", cell: (index) => count(index.ItemCount) },
+  { title: "Size", class: "number", cell: (index) => bytes(index.IndexSizeBytes) },
+], indexesOf(table), (index) => ({ "data-key": index.IndexName })));
