@@ -54,6 +54,22 @@ public sealed class RouterTtlTests
     }
 
     [Theory]
+    [InlineData(7, 0)]
+    [InlineData(8, 3)]
+    public void Change_logs_are_used_only_if_every_member_supports_them(int level, int sent)
+    {
+        var (key, log) = (Key.Of(BucketName.Sorted("journals", "akka"), "a/head"), new LogId(1, Shards: 1));
+        ClientRequest[] requests =
+        [
+            new ConsistentWriteRequest(key, new Value(), WriteCondition.None, PutOptions.None) { Capture = new(log) },
+            new LogExtentRequest(key.Bucket, log, Drains: true), new ReadLogRequest(key.Bucket, log, Shard: 0, Page: 0),
+        ];
+        ReportLevel(level);
+        foreach (var request in requests) _router.Request(request, request.GetType().Name, Now, _effects);
+        Assert.Equal((requests.Length - sent, sent), (TakeRejected().Count, _router.InFlight));
+    }
+
+    [Theory]
     [InlineData(5, false)]
     [InlineData(6, true)]
     public void Expiry_times_are_requested_only_if_every_member_supports_it(int level, bool isRequested)

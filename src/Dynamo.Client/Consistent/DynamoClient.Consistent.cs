@@ -24,14 +24,17 @@ public sealed partial class DynamoClient
     {
         ArgumentNullException.ThrowIfNull(value);
         var id = KeyIn(bucket, key);
-        return await CompareAndSet(id, ToValue(id, value), version, options, cancellationToken).ConfigureAwait(false);
+        var capture = (value as RawBytes)?.Capture;
+        return await CompareAndSet(id, ToValue(id, value), capture, version, options, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public async Task<ConditionalResult> TryDeleteAsync(
         string bucket, string key, string version, WriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        await CompareAndSet(KeyIn(bucket, key), null, version, options, cancellationToken).ConfigureAwait(false);
+        await CompareAndSet(KeyIn(bucket, key), null, capture: null, version, options, cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Writes or deletes a key of a consistent bucket if a condition holds.</summary>
     /// <param name="key">The key, in a consistent bucket type.</param>
@@ -50,10 +53,11 @@ public sealed partial class DynamoClient
         {
             Context = context,
         };
-        var outcome = await Send(value is null ? "delete" : "put", key, new AsyncRequest(request), cancellationToken)
-            .ConfigureAwait(false);
-        return new WriteAnswer(key, outcome);
+        return new WriteAnswer(key, await Send(request, cancellationToken).ConfigureAwait(false));
     }
+
+    private Task<Outcome> Send(ConsistentWriteRequest write, CancellationToken cancellationToken) =>
+        Send(write.Value is null ? "delete" : "put", write.Key, new AsyncRequest(write), cancellationToken);
 
     private bool IsKnownConsistent(Key key) => key.IsSorted
         || (TypedBucket.IsTyped(key.Bucket) && _consistentTypes.ContainsKey(TypedBucket.TypeOf(key.Bucket)));
@@ -64,12 +68,13 @@ public sealed partial class DynamoClient
     }
 
     private async Task<ConditionalResult> CompareAndSet(
-        Key key, Value? value, string version, WriteOptions? options, CancellationToken cancellationToken)
+        Key key, Value? value, Capture? capture, string version, WriteOptions? options,
+        CancellationToken cancellationToken)
     {
         var context = ContextString.Read(ContextString.Validate(version));
         var rules = WriteRules.Of(options);
-        var written = await StoreIf(
-            key, rules.Overwrite(value), WriteCondition.Unchanged, context, CallFor(rules), cancellationToken)
+        var write = rules.Overwrite(value) with { Capture = capture };
+        var written = await StoreIf(key, write, WriteCondition.Unchanged, context, CallFor(rules), cancellationToken)
             .ConfigureAwait(false);
         return written.Outcome is Stored stored
             ? new ConditionalResult(ContextString.Write(stored.Context), stored.Version)
@@ -107,12 +112,15 @@ public sealed partial class DynamoClient
             ? new WriteAnswer(key, outcome)
             : throw new DynamoException(key, outcome);
 
-        async Task<Outcome> Attempt(TimeSpan timeout)
+        Task<Outcome> Attempt(TimeSpan timeout)
         {
             var options = new PutOptions { Timeout = timeout, Ttl = write.TtlAt(DateTimeOffset.UtcNow) };
-            var written = await WriteIf(key, write.Value, condition, context, options, cancellationToken)
-                .ConfigureAwait(false);
-            return written.Outcome;
+            var request = new ConsistentWriteRequest(key, write.Value, condition, options)
+            {
+                Context = context,
+                Capture = write.Capture,
+            };
+            return Send(request, cancellationToken);
         }
     }
 }

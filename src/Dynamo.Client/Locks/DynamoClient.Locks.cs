@@ -32,7 +32,7 @@ public sealed partial class DynamoClient
         }
 
         public Task<ConditionalResult> CompareAndSet(string version, LockRecord? record) => client.CompareAndSet(
-            key, record?.ToValue(), version, new WriteOptions { Timeout = timeout, Ttl = record?.Ttl },
+            key, record?.ToValue(), capture: null, version, new WriteOptions { Timeout = timeout, Ttl = record?.Ttl },
             CancellationToken.None);
 
         public void ReportUnreleased(Exception fault) => client._log.Warning(

@@ -26,7 +26,7 @@ internal sealed partial class RequestRouter
     private bool MayUseFallback(ClientRequest request) => request switch
     {
         ConsistentWriteRequest or BucketAdminRequest => false,
-        CommitRequest or ReadTogetherRequest or RangeReadRequest => false,
+        CommitRequest or ReadTogetherRequest or RangeReadRequest or LogRequest => false,
         GetRequest get => IsConsistent(get.Key) != true,
         ReadListing { Bucket: { } bucket } => IsConsistent(KeyOf(bucket)) != true,
         FindRequest find => IsConsistent(KeyOf(find.Range.Bucket)) != true,
@@ -44,6 +44,7 @@ internal sealed partial class RequestRouter
         CommitRequest commit => commit.Validate(),
         ReadTogetherRequest together => together.Validate(),
         RangeReadRequest range => range.Validate(),
+        LogRequest log => log.Validate(),
         _ => null,
     };
 

@@ -206,6 +206,8 @@ internal sealed partial class RequestRouter
                 return range with { Timeout = NodeSideTimeout(left) };
             case ReadTogetherRequest together:
                 return together with { Timeout = NodeSideTimeout(left) };
+            case LogRequest log:
+                return log with { Timeout = NodeSideTimeout(left) };
             case CommitRequest commit:
                 return commit with { Timeout = NodeSideTimeout(left) };
             default:

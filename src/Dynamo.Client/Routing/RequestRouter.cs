@@ -96,6 +96,7 @@ internal sealed partial class RequestRouter
             RangeReadRequest range => (range.Partition, range.Timeout),
             ReadTogetherRequest together => (together.Keys[0], together.Timeout),
             CommitRequest commit => (RoutingKeyOf(commit), commit.Timeout),
+            LogExtentRequest or ReadLogRequest when request is LogRequest log => (KeyOf(log.Bucket), log.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
             WatchRequest watch => (KeyOf(watch.Bucket), watch.Wait + WatchRequest.StartTimeout + _settings.Timeout),
@@ -282,6 +283,7 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            LogRequest or ConsistentWriteRequest { Capture: not null } => ("change logs", LogId.Level),
             CommitRequest or ReadTogetherRequest => ("transactions", TransactionLimits.Level),
             _ when SortedBucket.Is(BucketTypes.BucketOf(request)) => ("sorted buckets", TransactionLimits.Level),
             ConsistentWriteRequest => ("consistent buckets", ConsistentType.Level),
@@ -448,7 +450,8 @@ internal sealed partial class RequestRouter
             IncrementRequest add => new TimedOut(QuorumKind.W, add.Options.W.Resolve(n), 0, routed.MayHaveExecuted),
             ConsistentWriteRequest or CommitRequest =>
                 new TimedOut(QuorumKind.PW, (n / 2) + 1, 0, routed.MayHaveExecuted),
-            RangeReadRequest or ReadTogetherRequest => routed.Rejection ?? new TimedOut(QuorumKind.PR, (n / 2) + 1, 0),
+            RangeReadRequest or ReadTogetherRequest or LogRequest =>
+                routed.Rejection ?? new TimedOut(QuorumKind.PR, (n / 2) + 1, 0),
             ReadListing => routed.Rejection
                 ?? new NotReady("The node that was serving the listing stopped responding. Start the listing again."),
             FindRequest or WatchRequest => routed.Rejection ?? new TimedOut(QuorumKind.R, 1, 0),

@@ -30,8 +30,8 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     /// <summary>The node that responded last.</summary>
     public NodeId LastResponder { get; private set; }
 
-    public bool IsWrite => Request is not
-        (GetRequest or WatchRequest or FindRequest or BucketAdminRequest or RangeReadRequest or ReadTogetherRequest);
+    public bool IsWrite => Request is not (GetRequest or WatchRequest or FindRequest or BucketAdminRequest
+        or RangeReadRequest or ReadTogetherRequest or LogRequest);
 
     public int AttemptCount => _attempts.Count;
 
@@ -115,7 +115,7 @@ internal sealed class RoutedRequest(ulong id, ClientRequest request, Key key, In
     public bool MayResend(ResendPolicy policy) => Request switch
     {
         GetRequest or WatchRequest or FindRequest or ReadListing { Step: ListingStep.Begin } => true,
-        BucketAdminRequest or RangeReadRequest or ReadTogetherRequest => true,
+        BucketAdminRequest or RangeReadRequest or ReadTogetherRequest or LogRequest => true,
         // It deletes whatever the node reads on arrival, which for a late copy may be a newer value.
         DeleteRequest { Context.IsEmpty: true } => false,
         DeleteRequest => policy != ResendPolicy.Never,

@@ -9,6 +9,9 @@ namespace Dynamo.Client;
 /// <param name="Kept">The expiry time to keep unless the options have a TTL, or null for none.</param>
 internal sealed record PendingWrite(Value? Value, PutOptions Options, KeptExpiry? Kept = null)
 {
+    /// <summary>The change log in which to record a consistent write, or null.</summary>
+    public Capture? Capture { get; init; }
+
     /// <summary>Returns the time at which the last of the siblings expires, or null if one never does.</summary>
     public static DateTimeOffset? ExpiryOf(ImmutableArray<Sibling> siblings) =>
         siblings.IsEmpty || siblings.Any(static sibling => sibling.ExpiresAt == 0) ? null

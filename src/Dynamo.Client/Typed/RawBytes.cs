@@ -6,6 +6,10 @@ namespace Dynamo.Client;
 /// <remarks>Our packages use it for data whose stored format must not depend on the application's settings.</remarks>
 internal sealed record RawBytes(ReadOnlyMemory<byte> Bytes)
 {
+    /// <summary>The change log in which <see cref="IDynamoClient.TryReplaceAsync"/> records the write, or null.</summary>
+    /// <remarks>It is part of the value so that it passes through an application's decorator of the client.</remarks>
+    public Capture? Capture { get; init; }
+
     /// <summary>Serializes an object with a format, unless it is a <see cref="RawBytes"/>.</summary>
     public static Value Write<T>(IValueFormat format, T item) =>
         item is RawBytes raw ? new Value { Body = raw.Bytes } : format.Write(item);

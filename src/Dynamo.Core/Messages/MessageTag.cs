@@ -122,6 +122,10 @@ internal enum RequestTag : byte
     CommitRequest = 51,
     ReadTogetherRequest = 52,
     ScanRequest = 55,
+
+    // 60 is WireCodec.CapturePrefix.
+    LogExtentRequest = 61,
+    ReadLogRequest = 62,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>
@@ -151,4 +155,6 @@ internal enum OutcomeTag : byte
     TokenReused = 53,
     KeySnapshot = 54,
     ScanPage = 55,
+    LogExtent = 61,
+    LogSlice = 62,
 }

@@ -25,6 +25,7 @@ public static partial class WireCodec
                 Options(to, r.Options);
                 break;
             case ConsistentWriteRequest r:
+                if (r.Capture is not null) WriteCapture(to, r.Capture);
                 to.Byte((byte)RequestTag.ConsistentWriteRequest);
                 Key(to, r.Key);
                 to.Bool(r.Value is not null);
@@ -69,6 +70,9 @@ public static partial class WireCodec
             case RangeReadRequest or ScanRequest or CommitRequest or ReadTogetherRequest:
                 WriteTransaction(to, request);
                 break;
+            case LogRequest r:
+                WriteLog(to, r);
+                break;
             case ReadListing r:
                 to.Byte((byte)RequestTag.ReadListing);
                 to.Fixed64(r.Listing);
@@ -98,12 +102,9 @@ public static partial class WireCodec
             RequestTag.PutRequest => new PutRequest(
                 Key(ref from), Context(ref from), from.Bool() ? RecordCodec.ReadValue(ref from) : null,
                 PutOptions(ref from)),
-            RequestTag.ConsistentWriteRequest => new ConsistentWriteRequest(
-                Key(ref from), from.Bool() ? RecordCodec.ReadValue(ref from) : null,
-                Enum(ref from, WriteCondition.Unchanged), PutOptions(ref from))
-            {
-                Context = Context(ref from),
-            },
+            RequestTag.ConsistentWriteRequest => ReadConsistentWrite(ref from),
+            (RequestTag)CapturePrefix => ReadCapturedWrite(ref from),
+            RequestTag.LogExtentRequest or RequestTag.ReadLogRequest => ReadLog((RequestTag)tag, ref from),
             RequestTag.DeleteRequest => new DeleteRequest(
                 Key(ref from), Context(ref from), PutOptions(ref from), GetOptions(ref from)),
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),
@@ -126,6 +127,13 @@ public static partial class WireCodec
         if (request is null) from.Fail($"No request has the tag {tag}.");
         return from.Failed ? null : request;
     }
+
+    private static ConsistentWriteRequest ReadConsistentWrite(ref WireReader from) => new(
+        Key(ref from), from.Bool() ? RecordCodec.ReadValue(ref from) : null, Enum(ref from, WriteCondition.Unchanged),
+        PutOptions(ref from))
+    {
+        Context = Context(ref from),
+    };
 
     private static IncrementRequest Increment(ref WireReader from)
     {
@@ -238,6 +246,12 @@ public static partial class WireCodec
             case RangePage or ScanPage or Committed or Canceled or TokenReused or KeySnapshot:
                 WriteTransaction(to, outcome);
                 break;
+            case LogExtent o:
+                WriteLog(to, o);
+                break;
+            case LogSlice o:
+                WriteLog(to, o);
+                break;
             case Listing o:
                 to.Byte((byte)OutcomeTag.Listing);
                 OptionalBucket(to, o.Bucket);
@@ -295,6 +309,8 @@ public static partial class WireCodec
             OutcomeTag.WatchPage => ReadWatchPage(ref from),
             OutcomeTag.CurrentProperties => new CurrentProperties(BucketProperties(ref from, out _)),
             >= OutcomeTag.RangePage and <= OutcomeTag.ScanPage => ReadTransactionOutcome((OutcomeTag)tag, ref from),
+            OutcomeTag.LogExtent => ReadLogExtent(ref from),
+            OutcomeTag.LogSlice => ReadLogSlice(ref from),
             OutcomeTag.Listing => new Listing(OptionalBucket(ref from), Names(ref from), from.Bool()),
             OutcomeTag.Matches => new Matches(Positions(ref from, Core.FindRequest.MostOnPage), from.Bool()),
             OutcomeTag.Unavailable => new Unavailable(

@@ -168,6 +168,8 @@ internal static class CommandCodec
                 new Put(put.Key, value) { Context = OrDefault(put.Context), Options = put.Options },
             (BodyKind.Complete, DeleteRequest delete) =>
                 new Delete(delete.Key) { Context = OrDefault(delete.Context), Options = delete.Options },
+            // No command has a capture, and the write must not apply without it.
+            (_, ConsistentWriteRequest { Capture: not null }) => null,
             (BodyKind.Complete, ConsistentWriteRequest { Value: { } value } write) => new Put(write.Key, value)
             {
                 Condition = write.Condition,

@@ -24,6 +24,9 @@ public sealed class TableTypeTests(ConsistentCluster shared) : IClassFixture<Con
 
         Assert.Contains(ReadOnly, await ErrorOf(client.WriteAsync(bucket, "k", 1)));
         Assert.Contains(ReadOnly, await ErrorOf(client.DeleteAsync(bucket, "k")));
+        var captured = new RawBytes(Text.Body) { Capture = new Capture(new LogId(1, Shards: 1)) };
+        Assert.Contains(ReadOnly, await ErrorOf(
+            client.TryCreateAsync(BucketName.Sorted(TableType.Name, "items"), "p/k", captured)));
         Assert.Contains("cannot be changed", await ErrorOf(
             client.Admin.SetBucketPropertiesAsync(bucket, static old => old with { Ttl = TimeSpan.FromMinutes(1) })));
         Assert.False((await client.ReadEntryAsync<int>(bucket, "k")).Exists);

@@ -59,7 +59,8 @@ public sealed class MessageTableTests
         + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OccupancyGet OccupancyReply OutlineGet OutlineGetReply "
-        + "PaxosAccept PaxosPrepare PaxosRead PaxosReply RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
+        + "PaxosAccept PaxosPrepare PaxosRead PaxosReply PublishChanges "
+        + "RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
         + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply VersionAgeGet VersionAgeReply "
         + "VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));

@@ -21,7 +21,7 @@ public class WireTagTests
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
         AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
-        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest), typeof(VersionLimitRequest)]), WireCases.Requests);
+        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest), typeof(VersionLimitRequest), typeof(TrimLogRequest)]), WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
 
@@ -67,16 +67,18 @@ public class WireTagTests
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 RangeCheck=220 RangeCheckReply=221"
-            + " EncryptionGet=251 EncryptionGetReply=252",
+            + " PublishChanges=240 EncryptionGet=251 EncryptionGetReply=252",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
-            + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52 ScanRequest=55", Numbers<RequestTag>());
+            + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52 ScanRequest=55"
+            + " LogExtentRequest=61 ReadLogRequest=62", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"
             + " ConditionFailed=20 WatchPage=30 CurrentProperties=45"
-            + " RangePage=50 Committed=51 Canceled=52 TokenReused=53 KeySnapshot=54 ScanPage=55",
+            + " RangePage=50 Committed=51 Canceled=52 TokenReused=53 KeySnapshot=54 ScanPage=55"
+            + " LogExtent=61 LogSlice=62",
             Numbers<OutcomeTag>());
 
         // Enums whose values are sent on the wire.
@@ -88,7 +90,9 @@ public class WireTagTests
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
         Assert.Equal(
-            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8", Numbers<OperationKind>());
+            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8 Clear=9",
+            Numbers<OperationKind>());
+        Assert.Equal(12, (int)CallStatus.Backlogged);
         Assert.Equal("Same=0 Different=1 Truncated=2 Abstained=3", Numbers<RangeCheckResult>());
         Assert.Equal("Open=0 Committed=1 Canceled=2", Numbers<TransactionState>());
         Assert.Equal("Put=0 Delete=1 Check=2", Numbers<ActionKind>());
@@ -96,6 +100,19 @@ public class WireTagTests
         Assert.Equal("Get=0 Set=1 CreateType=2 EnsureType=3", Numbers<AdminAction>());
         Assert.Equal("R=0 W=1 PR=2 PW=3 DW=4", Numbers<QuorumKind>());
         Assert.Equal($"Begin=0 {nameof(ListingStep.Continue)}=1 {nameof(ListingStep.Cancel)}=2", Numbers<ListingStep>());
+    }
+
+    [Fact]
+    public void A_captured_write_begins_with_a_number_that_older_nodes_reject()
+    {
+        var random = new Prng(1);
+        var write = new ConsistentWriteRequest(Any.Key(random), null, WriteCondition.None, PutOptions.None);
+        var writer = new WireWriter();
+
+        WireCodec.WriteRequest(writer, write with { Capture = AnyLog.Capture(random) });
+
+        Assert.Equal(60, writer.Written[0]);
+        Assert.False(Enum.IsDefined((RequestTag)60));
     }
 
     [Fact]
@@ -141,7 +158,7 @@ public class WireTagTests
 
     private static IEnumerable<Type> CasesOf<T>()
     {
-        var cases = typeof(T).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(T))).ToArray();
+        var cases = typeof(T).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(T)) && !t.IsAbstract).ToArray();
         Assert.All(cases, static t => Assert.True(t.IsSealed, $"{t.Name} is a case and must be sealed."));
         return cases;
     }

@@ -9,13 +9,14 @@ internal static class AnyConsensus
     public static readonly ImmutableArray<Func<Prng, Message>> Messages =
     [
         r => new ConsistentCall(
-            Any.Id(r), new WriteTicket(r.Next(), r.Next(), r.Next()), Any.Key(r), Operation(r),
-            TimeSpan.FromTicks(r.Below(1 << 30))),
+            Any.Id(r), new WriteTicket(r.Next(), r.Next(), r.Next()), Any.Key(r),
+            r.Chance(0.2) ? AnyLog.Operation(r) : Operation(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => r.Chance(0.5) ? AnyTransaction.Reply(r)
             : new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r)),
         .. AnyTransaction.Messages,
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
-        r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), Any.Record(r)),
+        r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), r.Chance(0.3) ? AnyLog.PendingRecord(r) : Any.Record(r)),
+        AnyLog.Announcement,
         r => new BallotRequest(Any.Id(r), Any.Key(r), Ballot(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),

@@ -53,7 +53,7 @@ internal static class AnyTransaction
 
     public static ConsistentReply Reply(Prng r)
     {
-        var status = r.Chance(0.5) ? CallStatus.Locked : CallStatus.Queued;
+        var status = r.Chance(0.3) ? CallStatus.Backlogged : r.Chance(0.5) ? CallStatus.Locked : CallStatus.Queued;
         if (r.Chance(0.5)) return new ConsistentReply(Any.Id(r), r.Next(), status, r.Next(), LockedRecord(r));
         var partition = SortedKey(r);
         var rows = Any.Many(r, 3, x => new RangeRow(partition.WithSortKey(Any.Bytes(x, x.Below(5))), LockedRecord(x)));

@@ -57,6 +57,9 @@ internal static class Dump
                     to.Append(", ");
                 }
 
+                // These properties are internal, but on the wire.
+                if (value is Record record) Append(to, new object?[] { record.Intent, record.Changes });
+                if (value is ConsistentWriteRequest write) Append(to, write.Capture);
                 to.Append('}');
                 break;
         }

@@ -119,9 +119,11 @@ internal static class WireCases
             Any.Key(r), r.Chance(0.2) ? null : Any.Value(r), (WriteCondition)r.Below(4), Any.PutOptions(r))
         {
             Context = Any.Bytes(r, r.Below(40)),
+            Capture = r.Chance(0.3) ? AnyLog.Capture(r) : null,
         },
         Increment,
         .. AnyTransaction.Requests,
+        .. AnyLog.Requests,
         r => new OwnerReadRequest(Any.Key(r), r.Next(), r.Below(int.MaxValue), Any.GetOptions(r)),
         r => new WatchRequest(Any.Key(r).Bucket, Any.Bytes(r, r.Below(9)), Any.Text(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => new BucketAdminRequest((AdminAction)r.Below(4), Any.Key(r).Bucket, Any.Properties(r))
@@ -140,6 +142,7 @@ internal static class WireCases
         r => new Stored(Any.Bytes(r, r.Below(40)), Any.Siblings(r)) { Version = r.Chance(0.5) ? 0 : (long)(r.Next() >> 1) },
         r => new ConditionFailed(r.Chance(0.5)),
         .. AnyTransaction.Outcomes,
+        .. AnyLog.Outcomes,
         r => new WatchPage(Any.Many(r, 5, Name), Any.Text(r), r.Chance(0.5)),
         r => new CurrentProperties(Any.Properties(r)),
         r => new Listing(MaybeBucket(r), Any.Many(r, 5, Name), r.Chance(0.5)),
