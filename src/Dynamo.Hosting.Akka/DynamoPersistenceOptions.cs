@@ -22,6 +22,9 @@ public sealed class DynamoPersistenceOptions
     /// <summary>The size limit of an item, 4 KiB to 16 MiB and at most the nodes' limit; by default 1 MiB.</summary>
     public int? MaxValueBytes { get; set; }
 
+    /// <summary>Whether to log the order of events, for queries across entities; by default false.</summary>
+    public bool? GlobalQueries { get; set; }
+
     /// <summary>The time between the polls of a live query; by default 1 s.</summary>
     public TimeSpan? QueryRefreshInterval { get; set; }
 
@@ -65,6 +68,7 @@ public sealed class DynamoPersistenceOptions
             Add($"{section}.bucket-type", BucketType);
             Add($"{section}.bucket", Bucket);
             Add($"{section}.max-value-bytes", MaxValueBytes is { } bytes ? $"{bytes}" : null);
+            Add($"{section}.global-queries", GlobalQueries is { } isOn ? isOn ? "on" : "off" : null);
         }
 
         Add($"{ReadJournalId}.class", $"{typeof(DynamoReadJournalProvider).FullName}, Dynamo.Persistence");

@@ -32,6 +32,7 @@ public static class DynamoPersistence
           bucket-type = journals
           bucket = akka
           max-value-bytes = 1048576
+          global-queries = off
         }
         akka.persistence.journal.dynamo {
           class = "Dynamo.Persistence.DynamoJournal, Dynamo.Persistence"

@@ -34,4 +34,7 @@ public enum PersistenceFault
 
     /// <summary>A <see cref="JournalImport"/> could not read its source, or the target differs from it.</summary>
     ImportFailed,
+
+    /// <summary>A query's offset is not from the journal's current log, for example after a restore.</summary>
+    InvalidOffset,
 }

@@ -1,12 +1,16 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Dynamo.Client;
+using Dynamo.Core;
 
 namespace Dynamo.Persistence;
 
 /// <summary>The validated settings of a journal or a snapshot store.</summary>
 internal sealed class PluginSettings
 {
+    public const string GlobalQueriesPath = $"{DynamoPersistence.ConfigPath}.{GlobalQueriesName}";
+
+    private const string GlobalQueriesName = "global-queries";
     private const int MinValueBytes = 4 << 10, MaxNodeValueBytes = 16 << 20;
 
     /// <summary>Reads a plugin's section, which overrides <see cref="DynamoPersistence.ConfigPath"/>.</summary>
@@ -39,6 +43,17 @@ internal sealed class PluginSettings
             ? (int)limit
             : throw new ConfigurationException(
                 $"{DynamoPersistence.ConfigPath}.max-value-bytes is {limit}. Set it to between 4KiB and 16MiB.");
+
+        GlobalQueries = SourceOf(GlobalQueriesName).GetString(GlobalQueriesName, "")?.ToUpperInvariant() switch
+        {
+            "ON" or "TRUE" or "YES" => true,
+            "OFF" or "FALSE" or "NO" => false,
+            _ => throw new ConfigurationException($"{GlobalQueriesPath} must be on or off."),
+        };
+        if (GlobalQueries && MaxValueBytes > Capture.MaxBytes)
+            throw new ConfigurationException(
+                $"{DynamoPersistence.ConfigPath}.max-value-bytes is {limit}. With {GlobalQueriesName}, set it to at "
+                + "most 4MiB.");
     }
 
     public IReadOnlyList<string> Contacts { get; }
@@ -52,6 +67,9 @@ internal sealed class PluginSettings
     public string Bucket { get; }
 
     public int MaxValueBytes { get; }
+
+    /// <summary>Whether the bucket must have a log, for queries across entities.</summary>
+    public bool GlobalQueries { get; }
 
     /// <summary>The serializer for types without a binding, or null for the actor system's.</summary>
     public string? Serializer { get; }

@@ -27,7 +27,7 @@ internal sealed class EntityImporter
         _snapshotItems = ItemsOf<DynamoSnapshotStore>(import.TargetSnapshotStore);
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(import.TargetJournal);
         _reader = new EventReader(_eventItems);
-        _writer = new EventWriter(_eventItems, _reader) { IsImport = true };
+        _writer = new EventWriter(_eventItems, _reader, new JournalLog(_eventItems)) { IsImport = true };
         _snapshots = new SnapshotItems(_snapshotItems);
     }
 

@@ -36,6 +36,10 @@ internal sealed class EntityKeys
     public static string? PartitionOfHead(string key) =>
         SortedKey.Split(key) is (var partition, HeadName) ? partition : null;
 
+    /// <summary>Returns the keys of the entity that a stored head belongs to.</summary>
+    public static EntityKeys OfHead(string key, Head head) =>
+        new(PartitionOfHead(key) is { } partition && !IsHash(partition) ? partition : head.HashedId);
+
     /// <summary>Returns whether a partition key is the hash of a persistence ID.</summary>
     public static bool IsHash(string partition) => partition[0] == HashMark;
 

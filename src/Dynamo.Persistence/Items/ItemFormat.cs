@@ -13,13 +13,14 @@ internal sealed record Item(string Key, ReadOnlyMemory<byte>? Bytes, string Vers
 /// <summary>The encoding of items: a format version, fixed fields, and a body that fills the rest.</summary>
 internal static class ItemFormat
 {
-    private const byte Version = 1;
+    public const byte FirstVersion = 1;
 
-    public static ReadOnlyMemory<byte> Write(Action<BinaryWriter> writeFields, ReadOnlyMemory<byte> body)
+    public static ReadOnlyMemory<byte> Write(
+        Action<BinaryWriter> writeFields, ReadOnlyMemory<byte> body, byte version = FirstVersion)
     {
         using var stream = new MemoryStream(body.Length + 64);
         using var writer = new BinaryWriter(stream);
-        writer.Write(Version);
+        writer.Write(version);
         writeFields(writer);
         writer.Write(body.Span);
         return stream.GetBuffer().AsMemory(0, (int)stream.Length);
@@ -27,14 +28,14 @@ internal static class ItemFormat
 
     /// <summary>Decodes an item that exists.</summary>
     /// <exception cref="DynamoPersistenceException">The item is not in this format.</exception>
-    public static T Read<T>(Item item, Func<BinaryReader, T> read)
+    public static T Read<T>(Item item, Func<BinaryReader, T> read, byte newestVersion = FirstVersion)
     {
         using var reader = ReaderOf(item.Bytes.GetValueOrDefault());
         try
         {
-            return reader.ReadByte() is var version && version == Version
+            return reader.ReadByte() is var version && version >= FirstVersion && version <= newestVersion
                 ? read(reader)
-                : throw new FormatException($"It has the format version {version} instead of {Version}.");
+                : throw new FormatException($"It has the format version {version} instead of {newestVersion}.");
         }
         catch (Exception fault) when (fault is IOException or FormatException or ArgumentException)
         {

@@ -33,13 +33,15 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     /// <summary>Makes one attempt to replace a version. An empty version requires the key to be absent.</summary>
     /// <returns>The new version, or null if the caller must read the key to learn what has happened.</returns>
-    public async Task<string?> TryReplace(string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline)
+    public async Task<string?> TryReplace(
+        string key, ReadOnlyMemory<byte> bytes, string version, Deadline deadline, Capture? capture = null)
     {
         var client = await Connect(deadline).ConfigureAwait(false);
         var (sent, timeout) = (Stopwatch.GetTimestamp(), deadline.NextWriteAttempt());
         try
         {
-            return (await Replace(client, key, bytes, version, timeout).ConfigureAwait(false)).Version;
+            var value = new RawBytes(bytes) { Capture = capture };
+            return (await Replace(client, key, value, version, timeout).ConfigureAwait(false)).Version;
         }
         catch (DynamoException fault) when (fault.IsTransient)
         {
@@ -50,7 +52,7 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     /// <summary>Stores an immutable item, unless its key already has one.</summary>
     public Task Create(string key, ReadOnlyMemory<byte> bytes, Deadline deadline) =>
-        Retry(deadline, isWrite: true, (client, timeout) => Replace(client, key, bytes, version: "", timeout));
+        Retry(deadline, isWrite: true, (client, timeout) => Replace(client, key, new(bytes), version: "", timeout));
 
     /// <summary>Deletes an item, unless it has been replaced. Either way, that version is gone afterwards.</summary>
     public Task Delete(Item item, Deadline deadline) => Retry(deadline, isWrite: true, (client, timeout) =>
@@ -95,6 +97,15 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
         Retry(NewDeadline(), isWrite: false, (client, _) =>
             client.ListKeysAsync(settings.Bucket).Where(predicate).ToListAsync().AsTask());
 
+    /// <summary>Executes a request on a change log of the bucket.</summary>
+    public Task<T> ReadLog<T>(LogRequest request, Deadline deadline) where T : Outcome =>
+        // The interface has no such call, but a decorator's data types are the client that it wraps.
+        Retry(deadline, isWrite: false, (client, timeout) => client.DataTypes is DynamoClient direct
+            ? direct.ReadLog<T>(request with { Timeout = timeout })
+            : throw new DynamoPersistenceException(
+                PersistenceFault.Misconfigured,
+                $"{PluginSettings.GlobalQueriesPath} needs a DynamoClient, or a client that returns one's DataTypes."));
+
     /// <summary>Waits for the removal of unused items, which continues in the background if it takes long.</summary>
     /// <remarks>The operation that made them unused has taken effect, so it must not fail or time out here.</remarks>
     public async Task CleanUp(Task removal, EntityKeys keys, Deadline deadline)
@@ -129,11 +140,11 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
         : query with { From = SortedKey.Split(key).SortKey, ExcludeFrom = true };
 
     private async Task<ConditionalResult> Replace(
-        IDynamoClient client, string key, ReadOnlyMemory<byte> bytes, string version, TimeSpan timeout)
+        IDynamoClient client, string key, RawBytes value, string version, TimeSpan timeout)
     {
         try
         {
-            return await client.TryReplaceAsync(settings.Bucket, key, new RawBytes(bytes), version, Within(timeout))
+            return await client.TryReplaceAsync(settings.Bucket, key, value, version, Within(timeout))
                 .ConfigureAwait(false);
         }
         catch (DynamoException fault) when (fault.Outcome is TooLarge)

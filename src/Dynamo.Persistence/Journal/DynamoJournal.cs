@@ -26,7 +26,7 @@ internal sealed class DynamoJournal : AsyncWriteJournal
     {
         _items = new ItemStore(_system, settings);
         _reader = new EventReader(_items);
-        _writer = new EventWriter(_items, _reader);
+        _writer = new EventWriter(_items, _reader, new JournalLog(_items));
     }
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(

@@ -3,6 +3,9 @@ namespace Dynamo.Persistence;
 /// <summary>Reads journals: first the head, and then only the events that this head has committed.</summary>
 internal sealed class EventReader(ItemStore items)
 {
+    /// <summary>Returns the keys of all heads.</summary>
+    public Task<List<string>> ListHeads() => items.ListKeys(static key => EntityKeys.PartitionOfHead(key) is not null);
+
     /// <summary>Returns the head as it is stored.</summary>
     public async Task<Head> ReadStoredHead(string key, Deadline deadline) =>
         Head.Of(await items.Read(key, deadline).ConfigureAwait(false));
@@ -22,16 +25,18 @@ internal sealed class EventReader(ItemStore items)
     /// <param name="after">The exclusive lower bound.</param>
     /// <param name="to">The inclusive upper bound.</param>
     /// <param name="skipsDeleted">Whether to continue past events that are deleted during the read.</param>
+    /// <param name="firstChunks">The number of chunks to request at first, or null for the client's default.</param>
     /// <exception cref="DynamoPersistenceException">Events are missing.</exception>
     public async IAsyncEnumerable<List<StoredEvent>> Read(
-        EntityKeys keys, Head head, long after, long to, bool skipsDeleted)
+        EntityKeys keys, Head head, long after, long to, bool skipsDeleted, int? firstChunks = null)
     {
         var position = Math.Max(after, head.DeletedTo);
         to = Math.Min(to, head.Highest);
         while (position < Math.Min(to, head.FlushedTo))
         {
             var nextStored = head.FlushedTo;
-            await foreach (var item in items.ReadRange(keys.Chunks(position + 1, head.FlushedTo)).ConfigureAwait(false))
+            var range = keys.Chunks(position + 1, head.FlushedTo) with { FirstPageSize = firstChunks };
+            await foreach (var item in items.ReadRange(range).ConfigureAwait(false))
             {
                 var chunk = Chunk.Of(item);
                 // Each chunk names the range that it covers, so a missing one differs from rejected events.

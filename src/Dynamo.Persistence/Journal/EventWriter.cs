@@ -2,7 +2,7 @@ namespace Dynamo.Persistence;
 
 /// <summary>Appends and deletes events by compare-and-set on each journal's head.</summary>
 /// <remarks>See docs/design/persistence-journal.md. Operations on one entity run in the order of their calls.</remarks>
-internal sealed class EventWriter(ItemStore items, EventReader reader)
+internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLog log)
 {
     // Each write stores the whole tail again, while each chunk costs one more write and one more row to recover.
     // With small events, this size keeps heads and chunks within 4 KiB, so the nodes' redo log takes them.
@@ -30,7 +30,8 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         _starts.Store(id, new Head { Highest = sequenceNr }.DeleteTo(sequenceNr));
 
     /// <summary>Returns the largest size of a batch's records.</summary>
-    public int MaxBatchBytes(EntityKeys keys) => items.Settings.MaxValueBytes - Head.OverheadOf(keys);
+    public int MaxBatchBytes(EntityKeys keys) =>
+        items.Settings.MaxValueBytes - Head.OverheadOf(keys) - (items.Settings.GlobalQueries ? Head.LogOverhead : 0);
 
     /// <summary>Reads the current head, after the entity's earlier operations have ended.</summary>
     public Task<Head> ReadHead(EntityKeys keys, Deadline deadline) =>
@@ -59,6 +60,9 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
             .ConfigureAwait(false);
     }
 
+    /// <summary>Adds the notes that the log lacks of an entity, however long that takes.</summary>
+    public Task AddToLog(EntityKeys keys) => _queue.Run(keys.Id, () => AddToLog(keys, items.NewDeadline));
+
     // An actor that has restarted can send a write before it learns that the previous one has failed. If another
     // incarnation has taken the failed write's numbers, the head alone would accept this one.
     private async Task AppendUnlessFailed(EventBatch batch, Deadline deadline)
@@ -71,7 +75,11 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
                 + $"{failed.First} has failed. Start the actor again, so that it recovers what is stored.");
         try
         {
-            await Append(batch, deadline).ConfigureAwait(false);
+            var (head, isNew) = await Append(batch, deadline).ConfigureAwait(false);
+            // One note may not have covered the batch. Older events are left to the backfill, as they can be many.
+            if ((isNew && await log.HasReplaced(head.Log, deadline).ConfigureAwait(false))
+                || (!head.IsIn(head.Log) && head.LoggedTo >= batch.First))
+                await AddToLog(batch.Keys, () => deadline).ConfigureAwait(false);
             _failures.Remove(writer);
         }
         catch
@@ -81,7 +89,8 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         }
     }
 
-    private async Task Append(EventBatch batch, Deadline deadline)
+    // Returns a head that includes the batch, and whether the batch has created the journal.
+    private async Task<(Head Head, bool IsNew)> Append(EventBatch batch, Deadline deadline)
     {
         var keys = batch.Keys;
         var writeId = Random.Shared.NextInt64(1, long.MaxValue) * (IsImport ? -1 : 1);
@@ -93,19 +102,22 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         // follows the highest one has therefore recovered or written everything before it.
         while (known.Head.Highest == batch.First - 1)
         {
-            known = await MakeRoom(known, batch, deadline).ConfigureAwait(false);
-            var next = known.Head.Append(batch, writeId);
-            if (await TryStore(keys, next, deadline).ConfigureAwait(false) is { } stored)
+            known = await MakeRoom(keys, known, batch.Records.Length, deadline).ConfigureAwait(false);
+            var isNew = known.Head.Version.Length == 0;
+            var current = await log.LogFor(known.Head, deadline).ConfigureAwait(false);
+            var (next, note) = known.Head.Append(batch, writeId).AddTo(current);
+            if (await TryStore(keys, next, note, deadline).ConfigureAwait(false) is { } stored)
             {
                 var flush = known.Flush ?? (stored.Tail.Length >= ChunkBytes ? FlushInBackground(keys, stored) : null);
                 _heads.Store(keys.Id, new KnownHead(stored, flush));
-                return;
+                return (stored, isNew);
             }
 
             // An attempt that is still in flight names a version that is no newer than the next attempt's, so at most
             // one of them applies.
             known = await LoadFor(batch, deadline).ConfigureAwait(false);
-            if (known.Head.WriteId == writeId || await Contains(known.Head, batch).ConfigureAwait(false)) return;
+            if (known.Head.WriteId == writeId || await Contains(known.Head, batch).ConfigureAwait(false))
+                return (known.Head, isNew);
         }
 
         if (known.Head.Highest < batch.First - 1)
@@ -121,6 +133,26 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
             + "it. Start the actor again, so that it recovers those events.");
     }
 
+    // The head is read for every note, so that the entity's own writes have an equal chance to replace it.
+    private async Task AddToLog(EntityKeys keys, Func<Deadline> nextDeadline)
+    {
+        var deadline = nextDeadline();
+        while (true)
+        {
+            var known = await Load(keys, deadline).ConfigureAwait(false);
+            var current = await log.LogFor(known.Head, deadline).ConfigureAwait(false);
+            if (known.Head.IsIn(current)) return;
+
+            // The note is taken while the tail still has its events. A full tail then leaves room for the log's fields.
+            var (next, note) = known.Head.AddTo(current);
+            next = (await MakeRoom(keys, known with { Head = next }, 0, deadline).ConfigureAwait(false)).Head;
+            if (await TryStore(keys, next, note, deadline).ConfigureAwait(false) is not { } stored) continue;
+            _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
+            if (stored.IsIn(current)) return;
+            deadline = nextDeadline();
+        }
+    }
+
     // Recognizes a write on which another incarnation has already built.
     private async Task<bool> Contains(Head head, EventBatch batch) => batch.Writer.Length > 0
         && await reader.Read(batch.Keys, head, batch.First - 1, batch.Last, skipsDeleted: true)
@@ -133,7 +165,8 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
             var head = (await Load(keys, deadline).ConfigureAwait(false)).Head;
             to = Math.Min(to, head.Highest);
             if (to <= head.DeletedTo) return head.DeletedTo;
-            if (await TryStore(keys, head.DeleteTo(to), deadline).ConfigureAwait(false) is not { } stored) continue;
+            if (await TryStore(keys, head.DeleteTo(to), note: null, deadline).ConfigureAwait(false) is not { } stored)
+                continue;
             _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
             return to;
         }
@@ -156,21 +189,24 @@ internal sealed class EventWriter(ItemStore items, EventReader reader)
         return known;
     }
 
-    private async Task<Head?> TryStore(EntityKeys keys, Head head, Deadline deadline) =>
-        await items.TryReplace(keys.Head, head.ToBytes(keys), head.Version, deadline).ConfigureAwait(false)
-            is { } version ? head with { Version = version } : null;
+    private async Task<Head?> TryStore(EntityKeys keys, Head head, EventNote? note, Deadline deadline)
+    {
+        var capture = note is null ? null : JournalLog.CaptureOf(head.Log, note.Value);
+        return await items.TryReplace(keys.Head, head.ToBytes(keys), head.Version, deadline, capture)
+            .ConfigureAwait(false) is { } version ? head with { Version = version } : null;
+    }
 
     // Events leave the tail only after their chunk has been acknowledged.
-    private async ValueTask<KnownHead> MakeRoom(KnownHead known, EventBatch batch, Deadline deadline)
+    private async ValueTask<KnownHead> MakeRoom(EntityKeys keys, KnownHead known, int bytes, Deadline deadline)
     {
         if (known.Flush is { } flush && (flush.IsCompleted || IsFull(known.Head)))
             known = new KnownHead(known.Head.FlushTo(await flush.ConfigureAwait(false)), Flush: null);
         if (!IsFull(known.Head)) return known;
-        await Flush(batch.Keys, known.Head, deadline).ConfigureAwait(false);
+        await Flush(keys, known.Head, deadline).ConfigureAwait(false);
         return new KnownHead(known.Head.FlushTo(known.Head.Highest), Flush: null);
 
         bool IsFull(Head head) => head.Tail.Length >= MaxTailBytes
-            || (!head.Tail.IsEmpty && head.Tail.Length + batch.Records.Length > MaxBatchBytes(batch.Keys));
+            || (!head.Tail.IsEmpty && head.Tail.Length + bytes > MaxBatchBytes(keys));
     }
 
     // This needs no condition on the head: the events are committed, so even a superseded writer stores the truth.

@@ -4,7 +4,13 @@ namespace Dynamo.Persistence;
 /// <remarks>It is never deleted, so a writer can never mistake an emptied journal for a new one.</remarks>
 internal sealed record Head
 {
+    /// <summary>The bytes that a log adds to a write.</summary>
+    public const int LogOverhead = (2 * sizeof(long)) + EventNote.Bytes;
+
     private const int FixedBytes = 1 + (4 * sizeof(long)) + sizeof(int);
+
+    // Version 0.5.0 rejects this format, so it cannot add events that the log would lack.
+    private const byte LoggedFormat = 2;
 
     /// <summary>The highest sequence number whose event is deleted.</summary>
     public long DeletedTo { get; init; }
@@ -20,6 +26,12 @@ internal sealed record Head
 
     /// <summary>Whether an import made the latest write. Its IDs are negative.</summary>
     public bool IsImported => WriteId < 0;
+
+    /// <summary>The log that has notes of this journal's events, or 0.</summary>
+    public ulong Log { get; init; }
+
+    /// <summary>The sequence number up to which <see cref="Log"/> has them.</summary>
+    public long LoggedTo { get; init; }
 
     /// <summary>See <see cref="EntityKeys.HashedId"/>.</summary>
     public string HashedId { get; init; } = "";
@@ -40,9 +52,11 @@ internal sealed record Head
         Highest = reader.ReadInt64(),
         WriteId = reader.ReadInt64(),
         HashedId = ItemFormat.ReadUtf16(reader),
+        Log = IsLogged(item) ? reader.ReadUInt64() : 0,
+        LoggedTo = IsLogged(item) ? reader.ReadInt64() : 0,
         Tail = EventRecords.Checked(ItemFormat.Body(item, reader)),
         Version = item.Version,
-    });
+    }, LoggedFormat);
 
     public ReadOnlyMemory<byte> ToBytes(EntityKeys keys) => ItemFormat.Write(
         writer =>
@@ -53,8 +67,24 @@ internal sealed record Head
             writer.Write(WriteId);
             writer.Write(keys.HashedId.Length);
             writer.Write(ItemFormat.Utf16(keys.HashedId));
+            if (Log == 0) return;
+            writer.Write(Log);
+            writer.Write(LoggedTo);
         },
-        Tail);
+        Tail, Log == 0 ? ItemFormat.FirstVersion : LoggedFormat);
+
+    /// <summary>Returns whether a log lacks no note of this journal.</summary>
+    public bool IsIn(ulong log) =>
+        Highest == 0 || (Log == log && (log == 0 || Math.Max(LoggedTo, DeletedTo) >= Highest));
+
+    /// <summary>Returns the next note for a log, or null if there is none, and the head to store with it.</summary>
+    public (Head Head, EventNote? Note) AddTo(ulong log)
+    {
+        if (IsIn(log)) return (this, null);
+        if (log == 0) return (this with { Log = 0, LoggedTo = 0 }, null);
+        var note = EventNote.Next(this, Math.Max(Log == log ? LoggedTo : 0, DeletedTo)) with { IsFirst = Log != log };
+        return (this with { Log = log, LoggedTo = note.Last }, note);
+    }
 
     public Head Append(EventBatch batch, long writeId) =>
         this with { Highest = batch.Last, WriteId = writeId, Tail = (byte[])[.. Tail.Span, .. batch.Records.Span] };
@@ -74,6 +104,8 @@ internal sealed record Head
         if (chunk.Last > Highest) return FlushTo(chunk.Last) with { Highest = chunk.Last };
         return chunk.After <= FlushedTo ? FlushTo(chunk.Last) : this;
     }
+
+    private static bool IsLogged(Item item) => item.Bytes.GetValueOrDefault().Span[0] == LoggedFormat;
 }
 
 /// <summary>An immutable copy of a head's tail. Chunks of different writers may overlap, but never disagree.</summary>

@@ -9,13 +9,13 @@ using Akka.Util;
 
 namespace Dynamo.Persistence;
 
-/// <summary>The Akka.Persistence.Query read journal for events by persistence ID, and for persistence IDs.</summary>
+/// <summary>The Akka.Persistence.Query read journal.</summary>
 /// <remarks>
 /// <code>
 /// var queries = system.ReadJournalFor&lt;DynamoReadJournal&gt;(DynamoReadJournal.Identifier);
 /// </code>
-/// Queries by tag, for all events and for live persistence IDs throw <see cref="NotSupportedException"/>, because they
-/// need an order across entities. A stream fails if the cluster is unavailable for longer than the journal's timeout.
+/// Queries by tag, for all events and for live persistence IDs need <c>dynamo.persistence.global-queries</c>. A stream
+/// fails if the cluster is unavailable for longer than the journal's timeout.
 /// </remarks>
 public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEventsByPersistenceIdQuery,
     ICurrentPersistenceIdsQuery, IPersistenceIdsQuery, IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery,
@@ -27,6 +27,7 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
     private readonly ActorSystem _system;
     private readonly ItemStore _items;
     private readonly EventReader _reader;
+    private readonly NoteReader _notes;
     private readonly EventAdapters _adapters;
     private readonly TimeSpan _refreshInterval;
 
@@ -41,6 +42,8 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
         _refreshInterval = config.GetTimeSpan("refresh-interval");
         if (_refreshInterval < TimeSpan.FromMilliseconds(1))
             throw new ConfigurationException($"The refresh-interval is {_refreshInterval}. Set it to at least 1ms.");
+        var log = new JournalLog(_items);
+        _notes = new NoteReader(_items, log, new Backfill(system, _items, _reader, log), _refreshInterval);
     }
 
     /// <summary>Returns <see cref="DynamoPersistence.DefaultConfig"/>. Akka finds this method by its name.</summary>
@@ -58,24 +61,38 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
 
     /// <summary>Streams the ID of each entity that has persisted events, even deleted ones, in no order.</summary>
     /// <remarks>It lists all keys of the bucket first, so reserve it for maintenance tasks.</remarks>
-    public Source<string, NotUsed> CurrentPersistenceIds() => Flatten(ReadIds);
+    public Source<string, NotUsed> CurrentPersistenceIds() => Flatten(() => ReadIds(ListHeads()));
 
-    Source<string, NotUsed> IPersistenceIdsQuery.PersistenceIds() => throw Unsupported("PersistenceIds");
+    /// <summary>Streams the same IDs as <see cref="CurrentPersistenceIds"/>, and then those of new entities.</summary>
+    /// <exception cref="NotSupportedException"><c>global-queries</c> is off.</exception>
+    public Source<string, NotUsed> PersistenceIds()
+    {
+        RequireGlobalQueries();
+        return Flatten(() => ReadIds(_notes.Read(QueryOffset.Start, isLive: true).Select(static notes =>
+            notes.Where(static placed => placed.Note.IsFirst).Select(static placed => placed.HeadKey))));
+    }
 
-    Source<EventEnvelope, NotUsed> IEventsByTagQuery.EventsByTag(string tag, Offset offset) =>
-        throw Unsupported("EventsByTag");
+    /// <summary>Streams the events with a tag that follow an offset, and polls for new ones.</summary>
+    /// <inheritdoc cref="AllEvents" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset) =>
+        Events(tag ?? throw new ArgumentNullException(nameof(tag)), offset, isLive: true);
 
-    Source<EventEnvelope, NotUsed> ICurrentEventsByTagQuery.CurrentEventsByTag(string tag, Offset offset) =>
-        throw Unsupported("CurrentEventsByTag");
+    /// <summary>Streams the events with a tag that follow an offset, up to the start of the stream.</summary>
+    /// <inheritdoc cref="AllEvents" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset) =>
+        Events(tag ?? throw new ArgumentNullException(nameof(tag)), offset, isLive: false);
 
-    Source<EventEnvelope, NotUsed> IAllEventsQuery.AllEvents(Offset offset) => throw Unsupported("AllEvents");
+    /// <summary>Streams the events of all entities that follow an offset, and polls for new ones.</summary>
+    /// <exception cref="NotSupportedException"><c>global-queries</c> is off.</exception>
+    /// <exception cref="ArgumentException">The offset is neither a sequence nor <c>NoOffset</c>.</exception>
+    public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => Events(tag: null, offset, isLive: true);
 
-    Source<EventEnvelope, NotUsed> ICurrentAllEventsQuery.CurrentAllEvents(Offset offset) =>
-        throw Unsupported("CurrentAllEvents");
+    /// <summary>Streams the events of all entities that follow an offset, up to the start of the stream.</summary>
+    /// <inheritdoc cref="AllEvents" path="/exception"/>
+    public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset) => Events(tag: null, offset, isLive: false);
 
-    private static NotSupportedException Unsupported(string query) => new(
-        $"The Dynamo journal does not support {query}, because it has no order across entities. Use "
-        + "CurrentPersistenceIds and EventsByPersistenceId instead.");
+    private static EventEnvelope ToEnvelope(long offset, string id, StoredEvent stored, object adapted) =>
+        new(Offset.Sequence(offset), id, stored.SequenceNr, adapted, stored.Timestamp, stored.Tags);
 
     // The enumerators hold no resources, so a cancelled stream simply abandons its own. The buffer lets the stream
     // complete without further demand.
@@ -112,31 +129,79 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
         }
     }
 
-    private IEnumerable<EventEnvelope> ToEnvelopes(EntityKeys keys, StoredEvent stored)
+    private void RequireGlobalQueries()
     {
-        var payload = stored.Payload.ToObject(_system);
-        return _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events.Select(adapted =>
-            new EventEnvelope(
-                Offset.Sequence(stored.SequenceNr), keys.Id, stored.SequenceNr, adapted, stored.Timestamp,
-                stored.Tags));
+        if (!_items.Settings.GlobalQueries)
+            throw new NotSupportedException(
+                $"This query needs an order across entities. Set {PluginSettings.GlobalQueriesPath} = on, or "
+                + "GlobalQueries in DynamoPersistenceOptions.");
     }
 
-    private async IAsyncEnumerable<IEnumerable<string>> ReadIds()
+    private Source<EventEnvelope, NotUsed> Events(string? tag, Offset? offset, bool isLive)
     {
-        // The listing is read to its end first, because it cannot be resumed after a failure or a slow consumer.
-        var heads = await _items.ListKeys(static key => EntityKeys.PartitionOfHead(key) is not null)
-            .ConfigureAwait(false);
-        foreach (var key in heads)
+        RequireGlobalQueries();
+        var after = offset switch
         {
-            var partition = EntityKeys.PartitionOfHead(key)!;
-            if (!EntityKeys.IsHash(partition))
+            null or NoOffset => QueryOffset.Start,
+            Sequence sequence => sequence.Value,
+            _ => throw new ArgumentException(
+                $"The Dynamo journal has Sequence offsets, not {offset.GetType().Name}.", nameof(offset)),
+        };
+        return Flatten(() => ReadEvents(tag, after, isLive));
+    }
+
+    private async IAsyncEnumerable<IEnumerable<EventEnvelope>> ReadEvents(string? tag, long after, bool isLive)
+    {
+        var filter = tag is null ? 0 : EventNote.FilterOf(tag);
+        var noted = new NotedEvents(_items, _reader);
+        await foreach (var notes in _notes.Read(after, isLive).ConfigureAwait(false))
+        {
+            notes.RemoveAll(placed => placed.Note.Count == 0 || (placed.Note.Tags & filter) != filter);
+            // A cancelled stream stops here even if no note ever matches.
+            if (notes.Count == 0) yield return [];
+            await foreach (var events in noted.Read(notes).ConfigureAwait(false))
+                yield return events.Where(placed => tag is null || placed.Event.Tags.Contains(tag))
+                    .SelectMany(ToEnvelopes);
+        }
+    }
+
+    private IEnumerable<EventEnvelope> ToEnvelopes(EntityKeys keys, StoredEvent stored) =>
+        Adapt(stored).Select(adapted => ToEnvelope(stored.SequenceNr, keys.Id, stored, adapted));
+
+    // Only the last part of a split event has its offset, so a query that resumes within it loses no part.
+    private IEnumerable<EventEnvelope> ToEnvelopes(PlacedEvent placed)
+    {
+        var parts = Adapt(placed.Event).ToList();
+        return parts.Select((adapted, index) => ToEnvelope(
+            placed.Offset - (placed.IsLast && index == parts.Count - 1 ? 0 : 1), placed.Id, placed.Event, adapted));
+    }
+
+    private IEnumerable<object> Adapt(StoredEvent stored)
+    {
+        var payload = stored.Payload.ToObject(_system);
+        return _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events;
+    }
+
+    // The listing is read to its end first, because it cannot be resumed after a failure or a slow consumer.
+    private async IAsyncEnumerable<IEnumerable<string>> ListHeads()
+    {
+        yield return await _reader.ListHeads().ConfigureAwait(false);
+    }
+
+    private async IAsyncEnumerable<IEnumerable<string>> ReadIds(IAsyncEnumerable<IEnumerable<string>> headKeys)
+    {
+        await foreach (var keys in headKeys.ConfigureAwait(false))
+        {
+            List<string> ids = [];
+            foreach (var key in keys)
             {
-                yield return [partition];
-                continue;
+                var partition = EntityKeys.PartitionOfHead(key)!;
+                if (!EntityKeys.IsHash(partition)) ids.Add(partition);
+                else if (await _reader.ReadStoredHead(key, _items.NewDeadline()).ConfigureAwait(false)
+                    is { Highest: > 0 } head) ids.Add(head.HashedId);
             }
 
-            var head = await _reader.ReadStoredHead(key, _items.NewDeadline()).ConfigureAwait(false);
-            if (head.Highest > 0) yield return [head.HashedId];
+            yield return ids;
         }
     }
 }

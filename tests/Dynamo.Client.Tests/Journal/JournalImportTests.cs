@@ -27,7 +27,7 @@ public sealed class JournalImportTests : IAsyncLifetime
             recovery-event-timeout = 3m
             """";
         _app = new Application(shared.Client, $$"""
-            dynamo.persistence { bucket = "{{Guid.NewGuid()}}", max-value-bytes = 8KiB }
+            dynamo.persistence { bucket = "{{Guid.NewGuid()}}", max-value-bytes = 8KiB, global-queries = on }
             {{SqlJournal}} {
               {{Database("events")}}
               event-adapters.tagger = "{{typeof(Tagger).FullName}}, Dynamo.Client.Tests"
@@ -79,6 +79,8 @@ public sealed class JournalImportTests : IAsyncLifetime
         Assert.Equal(
             originals.Select(static e => (e.SequenceNr, e.Event, e.Timestamp, $"tag-{((string)e.Event)[0]}")),
             copies.Select(static e => (e.SequenceNr, e.Event, e.Timestamp, e.Tags.Single())));
+        var tagged = await _app.Collect(_app.Queries.CurrentEventsByTag("tag-1", Offset.NoOffset()));
+        Assert.Equal(Numbers(101, 99), tagged.Select(static e => e.Event));
         await AssertContinues("trimmed", Numbers(1, 610), 610);
         await AssertContinues("emptied", ["a", "b"], 3);
         await AssertContinues("split", ["a", "b", "c"], 2);

@@ -23,6 +23,7 @@ public sealed class NamedPluginTests(JournalCluster shared)
         {
             PluginIdentifier = "sharding",
             Bucket = "named",
+            GlobalQueries = true,
             IsDefaultPlugin = false,
             ConfigureJournal = static j => j.AddWriteEventAdapter<Tagger>("tagger", [typeof(string)]).WithHealthCheck(),
             ConfigureSnapshotStore = static store => store.WithHealthCheck(),
@@ -39,7 +40,7 @@ public sealed class NamedPluginTests(JournalCluster shared)
         await Use("named", named.ToJournalOptions().PluginId, named.ToSnapshotOptions().PluginId);
 
         var events = system.ReadJournalFor<DynamoReadJournal>("akka.persistence.query.journal.sharding")
-            .CurrentEventsByPersistenceId("named", 0, 1).RunAsAsyncEnumerable(system.Materializer());
+            .CurrentEventsByTag("tag-e", Offset.NoOffset()).RunAsAsyncEnumerable(system.Materializer());
         Assert.Equal(["tag-e"], (await events.SingleAsync()).Tags);
         var health = host.Services.GetRequiredService<HealthCheckService>();
         await Eventually("both checks pass", async () =>
@@ -52,7 +53,8 @@ public sealed class NamedPluginTests(JournalCluster shared)
             await entity.Persist("event");
             await entity.Snapshot();
             var keys = await shared.Client.ListKeysAsync(BucketName.Sorted(JournalCluster.Type, name)).ToListAsync();
-            Assert.Equal([$"{name}/head", $"{name}/snapshot-{1:D19}"], keys.Order());
+            string[] marker = name == "named" ? ["queries/log"] : [];
+            Assert.Equal([$"{name}/head", $"{name}/snapshot-{1:D19}", .. marker], keys.Order());
         }
     }
 

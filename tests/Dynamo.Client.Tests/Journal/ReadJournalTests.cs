@@ -61,7 +61,7 @@ public sealed class ReadJournalTests(JournalCluster shared)
     }
 
     [Fact]
-    public async Task Queries_that_need_a_global_order_fail_with_the_reason()
+    public async Task Queries_across_entities_name_the_setting_that_they_need()
     {
         await using var app = new Application(shared.Client);
         Func<object>[] queries =
@@ -73,7 +73,7 @@ public sealed class ReadJournalTests(JournalCluster shared)
             () => ((IPersistenceIdsQuery)app.Queries).PersistenceIds(),
         ];
         foreach (var query in queries)
-            Assert.Contains("no order across entities", Assert.Throws<NotSupportedException>(query).Message);
+            Assert.Contains("dynamo.persistence.global-queries", Assert.Throws<NotSupportedException>(query).Message);
     }
 
     private sealed class SplittingAdapter : IEventAdapter
