@@ -24,11 +24,14 @@ var extractor = HashCodeMessageExtractor.Create(Shards, static message => (messa
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 builder.Services.AddAkka("bank", akka => akka
     .WithDynamoClient(new DynamoClientOptions { Contacts = [contact] })
-    .WithDynamoPersistence()
+    .WithDynamoPersistence(new DynamoPersistenceOptions { GlobalQueries = true })
     .WithDynamoLease(lease)
-    // The journal creates its own bucket type, but the lease does not.
-    .WithActors(static (system, _) =>
-        system.GetDynamoClient().Admin.EnsureBucketTypeAsync("locks", new BucketProperties { Consistent = true }))
+    // The journal creates its own bucket type, but the lease and the projection do not.
+    .WithActors(static async (system, _) =>
+    {
+        foreach (var type in (string[])["locks", TotalsProjection.BucketType])
+            await system.GetDynamoClient().Admin.EnsureBucketTypeAsync(type, new BucketProperties { Consistent = true });
+    })
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new ClusterOptions
     {
@@ -38,6 +41,7 @@ builder.Services.AddAkka("bank", akka => akka
     .WithShardRegion<Account>(
         "accounts", static name => Props.Create(() => new Account(name)), extractor,
         new ShardOptions { LeaseImplementation = lease, StateStoreMode = StateStoreMode.DData }));
+builder.Services.AddHostedService<TotalsProjection>();
 
 var app = builder.Build();
 app.MapGet("/accounts/{name}", (string name) => Send(new GetBalance(name)));
@@ -47,6 +51,11 @@ app.MapGet("/accounts/{name}/history", static (string name, ActorSystem system) 
     .CurrentEventsByPersistenceId(Account.PersistenceIdOf(name), 0, long.MaxValue)
     .RunAsAsyncEnumerable(system.Materializer())
     .Select(static envelope => ((Booked)envelope.Event).Amount));
+app.MapGet("/totals", static async (ActorSystem system) =>
+{
+    var totals = await TotalsProjection.Read(system);
+    return new { totals.Deposits, totals.Withdrawals };
+});
 app.Run();
 
 async Task<IResult> Send(IAccountCommand command)
