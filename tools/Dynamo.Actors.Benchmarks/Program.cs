@@ -16,6 +16,7 @@ using Dynamo.Actors.Benchmarks.Transactions;
 //   peers         a session of gets and puts, on Dynamo, etcd, MongoDB or Valkey
 //   journal       a session of writes and recoveries of persistent actors, on Dynamo or on PostgreSQL
 //   journal-load  persistent counters that print every acknowledged increment
+//   journal-projection  a projection that prints every event of those counters
 //   skeleton      the baseline: nodes, which print "ready" and run until their input ends, and with
 //                 --role client the same measured load on them
 // A measured load prints "measuring" when its warm-up ends, and ends with one line of JSON.
@@ -39,6 +40,8 @@ try
             return await PeersBench.Run(arguments);
         case "journal":
             return await JournalBench.Run(arguments);
+        case "journal-projection":
+            return await CounterProjection.Run(arguments);
         case "journal-load":
             return await CounterLoad.Run(arguments);
         case "skeleton":
@@ -59,6 +62,7 @@ catch (UsageException wrong)
           {PeersBench.Usage}
           {JournalBench.Usage}
           {CounterLoad.Usage}
+          {CounterProjection.Usage}
           {SkeletonNode.Usage}
           skeleton --role client --nodes HOST:PORT,...
         A measured load also takes

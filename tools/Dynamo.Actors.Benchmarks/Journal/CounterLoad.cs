@@ -8,14 +8,16 @@ namespace Dynamo.Actors.Benchmarks.Journal;
 /// <summary>An application node whose persistent counters print every acknowledged increment.</summary>
 internal static class CounterLoad
 {
-    public const string Usage = "journal-load --contacts HOST:PORT,... --counters NAME,... [--role read]";
+    public const string Usage =
+        "journal-load --contacts HOST:PORT,... --counters NAME,... [--role read] [--global-queries true]";
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Increments the counters until standard input ends, or only prints their recovered state.</summary>
     public static async Task<int> Run(Arguments arguments)
     {
-        using var system = JournalSystems.OnDynamo(arguments.Text("--contacts"));
+        using var system = JournalSystems.OnDynamo(
+            arguments.Text("--contacts"), bool.Parse(arguments.Text("--global-queries", "false")));
         var isReader = arguments.Text("--role", "write") == "read";
         var inputEnded = isReader ? Task.CompletedTask : Task.Run(Console.In.ReadToEnd);
         await Task.WhenAll(arguments.List("--counters").Select(async name =>
@@ -38,7 +40,6 @@ internal static class CounterLoad
     // Its state lists the unique IDs of all increments, so that the check also covers snapshots and deleted events.
     private sealed class Counter : ReceivePersistentActor, IWithTimers
     {
-        private const int EventsPerSnapshot = 400;
         private readonly List<string> _increments = [];
         private readonly TaskCompletionSource _stopped;
 
@@ -60,7 +61,7 @@ internal static class CounterLoad
             });
             Command<SaveSnapshotSuccess>(saved =>
             {
-                DeleteMessages(saved.Metadata.SequenceNr);
+                if (!CounterLine.KeepsEvents(name)) DeleteMessages(saved.Metadata.SequenceNr);
                 DeleteSnapshots(new SnapshotSelectionCriteria(saved.Metadata.SequenceNr - 1));
             });
             CommandAny(static _ => { });
@@ -98,7 +99,7 @@ internal static class CounterLoad
             {
                 _increments.Add(increment);
                 if (increment == increments[0]) Print(acknowledged);
-                if (_increments.Count % EventsPerSnapshot == 0) SaveSnapshot(string.Join(',', _increments));
+                if (_increments.Count % CounterLine.EventsPerSnapshot == 0) SaveSnapshot(string.Join(',', _increments));
                 Timers.StartSingleTimer(Tick.Next, Tick.Next, Pause * Random.Shared.NextDouble() + (Pause / 10));
             });
         }

@@ -1,8 +1,11 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Persistence;
+using Akka.Persistence.Query;
+using Akka.Streams;
 using Dynamo.Actors.Benchmarks.Load;
 using Dynamo.Actors.Benchmarks.Peers;
+using Dynamo.Persistence;
 using Dynamo.Testing.Load;
 
 namespace Dynamo.Actors.Benchmarks.Journal;
@@ -10,17 +13,21 @@ namespace Dynamo.Actors.Benchmarks.Journal;
 /// <summary>A session of writes and recoveries of persistent actors, on Dynamo or PostgreSQL.</summary>
 internal sealed class JournalBench(ActorSystem system)
 {
-    public const string Usage = "journal (--contacts HOST:PORT,... | --postgres CONNECTION-STRING); "
-        + "loads take --entity NAME --workload persist|fill|recover, and for the last two --events N [--batch N]";
+    public const string Usage =
+        "journal (--contacts HOST:PORT,... [--bucket NAME] [--global-queries true] | --postgres CONNECTION-STRING); "
+        + "loads take --entity NAME --workload persist|project|fill|recover, and for the last two --events N [--batch N]";
 
     private const int EventBytes = 200;
     private readonly Dictionary<string, IActorRef> _running = [];
+    private long _persisted;
 
     public static async Task<int> Run(Arguments arguments)
     {
         using var system = arguments.Has("--postgres")
             ? JournalSystems.OnPostgres(arguments.Text("--postgres"))
-            : JournalSystems.OnDynamo(arguments.Text("--contacts"));
+            : JournalSystems.OnDynamo(
+                arguments.Text("--contacts"), bool.Parse(arguments.Text("--global-queries", "false")),
+                arguments.Text("--bucket", "akka"));
         var bench = new JournalBench(system);
         await Retry.Run(() => bench.Recover("probe", expected: 0));
         return await Session.Serve(bench.Measure);
@@ -42,31 +49,47 @@ internal sealed class JournalBench(ActorSystem system)
                     1, (_, _) => Fill(entities[0], options.Number("--events"), options.Number("--batch")));
                 break;
             case "recover":
-                var events = options.Number("--events");
-                var (recoveries, began) = (0, Stopwatch.GetTimestamp());
-                await load.RunWorkers(long.MaxValue, async (_, _) =>
-                {
-                    await Recover($"{name}0", events);
-                    recoveries++;
-                });
-                var rate = recoveries * events / Stopwatch.GetElapsedTime(began).TotalSeconds;
-                Session.PrintFigures(new() { ["events_per_second"] = Math.Round(rate) });
+                await RepeatRead(load, options.Number("--events"), events => Recover($"{name}0", events));
+                break;
+            case "project":
+                await RepeatRead(load, _persisted, Project);
                 break;
             case var other:
-                throw new UsageException($"--workload is '{other}'; it must be persist, fill or recover.");
+                throw new UsageException($"--workload is '{other}'; it must be persist, project, fill or recover.");
         }
 
         return load.Report();
     }
 
-    private static Task Persist(IActorRef entity, long count)
+    private static async Task RepeatRead(TaskLoad load, long events, Func<long, Task> read)
+    {
+        var (reads, began) = (0, Stopwatch.GetTimestamp());
+        await load.RunWorkers(long.MaxValue, async (_, _) =>
+        {
+            await read(events);
+            reads++;
+        });
+        var rate = reads * events / Stopwatch.GetElapsedTime(began).TotalSeconds;
+        Session.PrintFigures(new() { ["events_per_second"] = Math.Round(rate) });
+    }
+
+    private async Task Project(long expected)
+    {
+        var events = await system.ReadJournalFor<DynamoReadJournal>(DynamoReadJournal.Identifier)
+            .CurrentAllEvents(Offset.NoOffset())
+            .RunAggregate(0L, static (count, _) => count + 1, system.Materializer());
+        if (events != expected) throw new InvalidOperationException($"The query returned {events} of {expected} events.");
+    }
+
+    private Task Persist(IActorRef entity, long count)
     {
         var write = new Write((int)count, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Interlocked.Add(ref _persisted, count);
         entity.Tell(write);
         return write.Done.Task;
     }
 
-    private static async Task Fill(IActorRef entity, long events, long batch)
+    private async Task Fill(IActorRef entity, long events, long batch)
     {
         for (var left = events; left > 0; left -= batch) await Persist(entity, Math.Min(left, batch));
     }

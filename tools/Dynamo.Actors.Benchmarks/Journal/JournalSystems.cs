@@ -14,11 +14,14 @@ internal static class JournalSystems
         akka.persistence.journal-plugin-fallback.replay-filter.mode = off
         """;
 
-    public static ActorSystem OnDynamo(string contacts) => Create(DynamoPersistence.DefaultConfig(), $"""
-        dynamo.persistence.contacts = "{contacts}"
-        akka.persistence.journal.plugin = "{DynamoPersistence.JournalPluginId}"
-        akka.persistence.snapshot-store.plugin = "{DynamoPersistence.SnapshotPluginId}"
-        """);
+    public static ActorSystem OnDynamo(string contacts, bool hasGlobalQueries, string bucket = "akka") =>
+        Create(DynamoPersistence.DefaultConfig(), $"""
+            dynamo.persistence.contacts = "{contacts}"
+            dynamo.persistence.bucket = "{bucket}"
+            dynamo.persistence.global-queries = {hasGlobalQueries}
+            akka.persistence.journal.plugin = "{DynamoPersistence.JournalPluginId}"
+            akka.persistence.snapshot-store.plugin = "{DynamoPersistence.SnapshotPluginId}"
+            """);
 
     public static ActorSystem OnPostgres(string connectionString)
     {

@@ -102,6 +102,12 @@ internal sealed record Scenario(
             Schedule = Schedule.SingleRound,
         },
         new(
+            "journal-queries", false, "persistent actors: writes with and without global queries, and catch-up",
+            JournalQueriesScenario.Round)
+        {
+            Schedule = Schedule.SingleRound,
+        },
+        new(
             "compare", false, "the --workloads on one --engine, alternating between this build and each --beside build",
             CompareScenario.Round)
         {
@@ -189,6 +195,7 @@ internal sealed record Scenario(
         .. PatternsScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
+        .. JournalQueriesScenario.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>

@@ -21,11 +21,16 @@ internal enum CounterLineKind
 
     /// <summary>The state that a new process recovered at the end.</summary>
     State,
+
+    /// <summary>The projection received an event.</summary>
+    Projected,
 }
 
 /// <summary>One line of an application node's output.</summary>
 internal sealed record CounterLine(CounterLineKind Kind, string Counter)
 {
+    public const int EventsPerSnapshot = 400;
+
     private static readonly JsonSerializerOptions Format =
         new(JsonSerializerOptions.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
@@ -39,6 +44,12 @@ internal sealed record CounterLine(CounterLineKind Kind, string Counter)
     public string[] Increments { get; init; } = [];
 
     public string? Message { get; init; }
+
+    /// <summary>The offset of a projected event.</summary>
+    public long? Offset { get; init; }
+
+    /// <summary>Returns whether a counter keeps the events that its snapshots cover. Half of them do.</summary>
+    public static bool KeepsEvents(string counter) => counter[^1] % 2 == 1;
 
     /// <summary>Returns the ID of one of the increments of an atomic write, which are numbered from 1.</summary>
     public static string IdOf(string write, int number, int count) => $"{write}:{number}:{count}";

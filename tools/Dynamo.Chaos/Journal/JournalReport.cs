@@ -22,24 +22,32 @@ internal sealed record JournalReport(
     /// <summary>The number of times that an application node was killed.</summary>
     public int ApplicationKills { get; init; }
 
+    /// <summary>The number of events that the projection received.</summary>
+    public int Projected { get; init; }
+
     public bool IsClean => Findings.Count == 0;
 
-    /// <summary>Compares the counters' final states with what was acknowledged to them.</summary>
+    /// <summary>Compares the counters' final states with what was acknowledged and projected.</summary>
     public static JournalReport Of(IReadOnlyCollection<CounterLine> history, IEnumerable<string> counters)
     {
         var byKind = history.ToLookup(static line => line.Kind);
         var writes = byKind[CounterLineKind.Acknowledged].ToLookup(static line => line.Counter);
         var states = byKind[CounterLineKind.State].ToDictionary(static s => s.Counter, static s => s.Increments);
         var conflicts = byKind[CounterLineKind.Conflict].Count();
+        var projected = byKind[CounterLineKind.Projected].ToLookup(static line => line.Counter);
         var findings = counters
             .SelectMany(counter => Check(states.GetValueOrDefault(counter), [.. writes[counter]])
+                .Concat(CheckProjection(counter, states.GetValueOrDefault(counter), projected[counter]))
                 .Select(finding => $"{counter}: {finding}"))
             .Concat(byKind[CounterLineKind.Error].Select(static line => $"{line.Counter}: {line.Message}").Distinct())
             .Concat(conflicts == 0 ? ["No two incarnations ever competed."] : []);
         return new JournalReport(
             byKind[CounterLineKind.Acknowledged].Sum(static line => line.Increments.Length),
             states.Values.Sum(static state => state.Length), conflicts, byKind[CounterLineKind.Unavailable].Count(),
-            [.. findings.Take(MaxFindings)]);
+            [.. findings.Take(MaxFindings)])
+        {
+            Projected = byKind[CounterLineKind.Projected].Count(),
+        };
     }
 
     public string ToJson() => JsonSerializer.Serialize(this, ChaosReport.Format);
@@ -47,11 +55,29 @@ internal sealed record JournalReport(
     public IEnumerable<string> Describe() =>
     [
         $"seed {Seed}, {ApplicationKills} application nodes killed, {Faults.Count} faults: {string.Join(", ", Faults)}",
-        $"events: {Acknowledged} acknowledged, {Recovered} recovered",
+        $"events: {Acknowledged} acknowledged, {Recovered} recovered, {Projected} projected",
         $"failures: {Conflicts} because of another incarnation, {Unavailable} timed out",
         .. Findings,
         IsClean ? "clean" : "wrong",
     ];
+
+    // A projection may miss only events that were deleted before it had read them.
+    private static IEnumerable<string> CheckProjection(string counter, string[]? state, IEnumerable<CounterLine> events)
+    {
+        if (state is null) yield break;
+        var deletable = CounterLine.KeepsEvents(counter) ? 0 : state.Length - (state.Length % CounterLine.EventsPerSnapshot);
+        var next = 0;
+        foreach (var line in events)
+        {
+            if (line.Position < next) yield return $"The projection repeats or reorders position {line.Position}.";
+            else if (line.Position > Math.Max(next, deletable)) yield return $"The projection skips position {next}.";
+            if (state.ElementAtOrDefault(line.Position) != line.Increments[0])
+                yield return $"The projection has another event at position {line.Position}.";
+            next = line.Position + 1;
+        }
+
+        if (Math.Max(next, deletable) < state.Length) yield return $"The projection ends at {next} of {state.Length}.";
+    }
 
     private static IEnumerable<string> Check(string[]? state, List<CounterLine> writes)
     {

@@ -7,6 +7,7 @@ using Dynamo.Testing;
 namespace Dynamo.Chaos.Journal;
 
 /// <summary>A run in which two application nodes increment persistent counters, and are killed in turn.</summary>
+/// <remarks>A third process runs a projection. It is killed each time too, and resumes from its last offset.</remarks>
 internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, Action<string> log)
 {
     private const int Applications = 2, OwnCounters = 4, SharedCounters = 2;
@@ -20,6 +21,7 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
     private readonly List<LaunchedProcess> _started = [];
     private readonly LaunchedProcess[] _applications = new LaunchedProcess[Applications];
     private readonly List<string> _findings = [];
+    private LaunchedProcess _projection = null!;
     private int _kills;
 
     /// <inheritdoc cref="ChaosRun.Run"/>
@@ -54,7 +56,8 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         await fleet.WhenConnected(cancel);
         // The nodes may listen on addresses where a client without a token cannot create the type.
         await fleet.MakeType("journals", """{"consistent":true}""", cancel, needsActivation: false);
-        for (var i = 0; i < Applications; i++) _applications[i] = Start(CountersOf(i), "write");
+        for (var i = 0; i < Applications; i++) _applications[i] = StartWriter(i);
+        _projection = StartProjection();
         await Fleet.Until(
             () => Task.FromResult(_output.Any(static l => CounterLine.Parse(l)?.Kind == CounterLineKind.Acknowledged)),
             "no event has been acknowledged", cancel);
@@ -67,7 +70,9 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         foreach (var application in _applications) application.Input.Close();
         foreach (var application in _applications) await WhenExited(application, cancel);
         string[] counters = [.. Enumerable.Range(0, Applications).SelectMany(CountersOf).Distinct()];
-        await WhenExited(Start(counters, "read"), cancel);
+        await WhenExited(Start("journal-load", "--role", "read", "--counters", string.Join(',', counters)), cancel);
+        _projection.Input.Close();
+        await WhenExited(_projection, cancel);
 
         var report = JournalReport.Of([.. _output.Select(CounterLine.Parse).OfType<CounterLine>()], counters);
         return report with
@@ -89,10 +94,13 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
             if (await Task.WhenAny(until, due) == until) return;
             cancel.ThrowIfCancellationRequested();
             var victim = _kills++ % Applications;
-            log($"kill-app   kill -9 of application node {victim + 1}");
+            log($"kill-app   kill -9 of application node {victim + 1} and of the projection");
             if (_applications[victim].HasExited) _findings.Add($"Application node {victim + 1} had crashed.");
             await _applications[victim].Kill();
-            _applications[victim] = Start(CountersOf(victim), "write");
+            _applications[victim] = StartWriter(victim);
+            if (_projection.HasExited) _findings.Add("The projection had crashed.");
+            await _projection.Kill();
+            _projection = StartProjection();
         }
     }
 
@@ -105,13 +113,23 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         cancel.ThrowIfCancellationRequested();
     }
 
-    private LaunchedProcess Start(string[] counters, string role)
+    // Only the first application has the setting, so the other must notice the log by itself.
+    private LaunchedProcess StartWriter(int application) => Start(
+        "journal-load", "--counters", string.Join(',', CountersOf(application)), "--global-queries", $"{application == 0}");
+
+    private LaunchedProcess StartProjection()
+    {
+        var last = _output.Reverse().Select(CounterLine.Parse).FirstOrDefault(static line => line?.Offset is not null);
+        return Start("journal-projection", "--offset", $"{last?.Offset ?? 0}");
+    }
+
+    private LaunchedProcess Start(string program, params string[] arguments)
     {
         var bed = fleet.Testbed;
         var contacts = Enumerable.Range(0, fleet.Count).Select(node => $"{bed.Host(node)}:{bed.RemotePort(node)}");
         var command = bed.Command(
-            null, "dotnet", options.ClientProgram!, "journal-load", $"--run={run}", "--role", role,
-            "--contacts", string.Join(',', contacts), "--counters", string.Join(',', counters));
+            null,
+            ["dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", string.Join(',', contacts), .. arguments]);
         _started.Add(new LaunchedProcess(command, _output.Enqueue));
         return _started[^1];
     }
