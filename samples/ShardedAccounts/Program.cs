@@ -29,8 +29,9 @@ builder.Services.AddAkka("bank", akka => akka
     // The journal creates its own bucket type, but the lease and the projection do not.
     .WithActors(static async (system, _) =>
     {
+        var admin = system.GetDynamoClient().Admin;
         foreach (var type in (string[])["locks", TotalsProjection.BucketType])
-            await system.GetDynamoClient().Admin.EnsureBucketTypeAsync(type, new BucketProperties { Consistent = true });
+            await admin.EnsureBucketTypeAsync(type, new BucketProperties { Consistent = true });
     })
     .WithRemoting("127.0.0.1", port)
     .WithClustering(new ClusterOptions

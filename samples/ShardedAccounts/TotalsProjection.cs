@@ -45,12 +45,17 @@ internal sealed class TotalsProjection(ActorSystem system, ILogger<TotalsProject
             {
                 log.LogWarning("The projection has failed, and will resume. {Reason}", fault.Message);
             }
+            catch (StreamDetachedException)
+            {
+                // The application is stopping.
+                return;
+            }
 
             await Task.Delay(Pause, stoppingToken);
         }
     }
 
-    private async Task Resume(IDynamoClient dynamo, CancellationToken cancel)
+    private async Task Resume(DynamoClient dynamo, CancellationToken cancel)
     {
         var stored = await dynamo.ReadEntryAsync<Totals>(Bucket, Key, cancellationToken: cancel);
         var (totals, version) = (stored.Value ?? new Totals(), stored.Version);

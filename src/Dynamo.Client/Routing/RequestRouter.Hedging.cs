@@ -12,7 +12,8 @@ internal sealed partial class RequestRouter
 {
     // Returns null for a request that does not use a consistent bucket.
     private TimeSpan? PingDelayOf(RoutedRequest routed, NodeDirectory.Health node) =>
-        routed.Request is ConsistentWriteRequest or CommitRequest or RangeReadRequest or ReadTogetherRequest or LogRequest
+        routed.Request is ConsistentWriteRequest or CommitRequest or RangeReadRequest or ReadTogetherRequest
+            or LogRequest
         || (routed.Request is GetRequest && IsConsistent(routed.Key) == true)
             ? (_settings.NodeTimeout / 20) + (node.Distance.RoundTrip * 2)
             : null;

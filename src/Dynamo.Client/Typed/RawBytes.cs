@@ -6,7 +6,7 @@ namespace Dynamo.Client;
 /// <remarks>Our packages use it for data whose stored format must not depend on the application's settings.</remarks>
 internal sealed record RawBytes(ReadOnlyMemory<byte> Bytes)
 {
-    /// <summary>The change log in which <see cref="IDynamoClient.TryReplaceAsync"/> records the write, or null.</summary>
+    /// <summary>The change log in which a conditional write of this value is recorded, or null.</summary>
     /// <remarks>It is part of the value so that it passes through an application's decorator of the client.</remarks>
     public Capture? Capture { get; init; }
 

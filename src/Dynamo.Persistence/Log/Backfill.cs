@@ -76,8 +76,8 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
         while (await log.ReadMarker(deadline).ConfigureAwait(false) is { } marker && marker.Log == id)
         {
             var bytes = (marker with { NextBackfill = next }).ToBytes();
-            if (await items.TryReplace(LogMarker.Key, bytes, marker.Version, deadline).ConfigureAwait(false) is not null)
-                break;
+            var version = await items.TryReplace(LogMarker.Key, bytes, marker.Version, deadline).ConfigureAwait(false);
+            if (version is not null) break;
         }
 
         return added;

@@ -18,7 +18,7 @@ internal sealed class JournalLog(ItemStore items)
     public static Capture CaptureOf(ulong log, EventNote note) =>
         new(IdOf(log)) { Note = new Value { Body = note.ToBytes() } };
 
-    /// <summary>Returns the current marker. Starts a log if the last one is lost, or if the settings need one.</summary>
+    /// <summary>Returns the current marker. Starts a log if the last one is lost or the settings need one.</summary>
     public Task<LogMarker?> Open(Deadline deadline)
     {
         var requested = Stopwatch.GetTimestamp();

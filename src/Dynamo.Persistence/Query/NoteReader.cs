@@ -21,7 +21,7 @@ internal sealed class NoteReader(ItemStore items, JournalLog log, Backfill backf
 
     /// <summary>Streams the notes after an offset, in lists that may be empty.</summary>
     /// <param name="offset">The exclusive lower bound.</param>
-    /// <param name="isLive">Whether to poll for new notes, instead of ending with those that exist at the start.</param>
+    /// <param name="isLive">Whether to poll for new notes, instead of ending with those that exist now.</param>
     /// <exception cref="DynamoPersistenceException">The offset is invalid, or the log has been replaced.</exception>
     public async IAsyncEnumerable<List<PlacedNote>> Read(long offset, bool isLive)
     {
@@ -33,7 +33,8 @@ internal sealed class NoteReader(ItemStore items, JournalLog log, Backfill backf
         var end = isLive ? long.MaxValue : await ReadEnd(marker, drains: true).ConfigureAwait(false);
         for (var page = QueryOffset.PageOf(offset); page < end;)
         {
-            var slice = await log.ReadPages(marker.Log, page, (int)Math.Min(end - page, MaxPages)).ConfigureAwait(false);
+            var count = (int)Math.Min(end - page, MaxPages);
+            var slice = await log.ReadPages(marker.Log, page, count).ConfigureAwait(false);
             if (slice.Generation != marker.Generation || slice.End < page) throw Replaced();
             if (slice.Pages.IsEmpty && page < slice.End)
                 throw new DynamoPersistenceException(

@@ -79,7 +79,8 @@ public sealed class GlobalQueryTests(JournalCluster shared)
 
         Assert.Equal(Numbers(2_500), all.Where(static e => e.PersistenceId == "many").Select(static e => e.Event));
         Assert.Equal(
-            [1, 2, 3, 4, 5, 6, 7, 8], all.Where(static e => e.PersistenceId == "large").Select(static e => e.SequenceNr));
+            [1, 2, 3, 4, 5, 6, 7, 8],
+            all.Where(static e => e.PersistenceId == "large").Select(static e => e.SequenceNr));
         Assert.Equal(2_808, all.Select(OffsetOf).Distinct().Count());
         Assert.Equal(all[1_501..].Select(Place), (await All(app, all[1_500].Offset)).Select(Place));
     }
@@ -279,7 +280,8 @@ public sealed class GlobalQueryTests(JournalCluster shared)
 
     private async Task Copy(string from, string to)
     {
-        var (source, target) = (BucketName.Sorted(JournalCluster.Type, from), BucketName.Sorted(JournalCluster.Type, to));
+        var source = BucketName.Sorted(JournalCluster.Type, from);
+        var target = BucketName.Sorted(JournalCluster.Type, to);
         foreach (var key in await shared.Client.ListKeysAsync(source).ToListAsync())
             await shared.Client.WriteAsync(target, key, await shared.Client.ReadAsync<byte[]>(source, key));
     }

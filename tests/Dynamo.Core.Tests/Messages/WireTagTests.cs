@@ -158,7 +158,8 @@ public class WireTagTests
 
     private static IEnumerable<Type> CasesOf<T>()
     {
-        var cases = typeof(T).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(T)) && !t.IsAbstract).ToArray();
+        var cases = typeof(T).Assembly.GetTypes().Where(static t => t.IsSubclassOf(typeof(T)) && !t.IsAbstract)
+            .ToArray();
         Assert.All(cases, static t => Assert.True(t.IsSealed, $"{t.Name} is a case and must be sealed."));
         return cases;
     }

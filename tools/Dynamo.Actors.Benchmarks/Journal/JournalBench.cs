@@ -15,7 +15,8 @@ internal sealed class JournalBench(ActorSystem system)
 {
     public const string Usage =
         "journal (--contacts HOST:PORT,... [--bucket NAME] [--global-queries true] | --postgres CONNECTION-STRING); "
-        + "loads take --entity NAME --workload persist|project|fill|recover, and for the last two --events N [--batch N]";
+        + "loads take --entity NAME --workload persist|project|fill|recover, "
+        + "and for the last two --events N [--batch N]";
 
     private const int EventBytes = 200;
     private readonly Dictionary<string, IActorRef> _running = [];
@@ -78,7 +79,8 @@ internal sealed class JournalBench(ActorSystem system)
         var events = await system.ReadJournalFor<DynamoReadJournal>(DynamoReadJournal.Identifier)
             .CurrentAllEvents(Offset.NoOffset())
             .RunAggregate(0L, static (count, _) => count + 1, system.Materializer());
-        if (events != expected) throw new InvalidOperationException($"The query returned {events} of {expected} events.");
+        if (events != expected)
+            throw new InvalidOperationException($"The query returned {events} of {expected} events.");
     }
 
     private Task Persist(IActorRef entity, long count)

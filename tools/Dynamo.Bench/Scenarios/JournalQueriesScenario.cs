@@ -4,7 +4,7 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Measures what the journal's global queries cost its writers, and how fast a projection catches up.</summary>
+/// <summary>Measures what global queries cost a journal's writers, and how fast a projection catches up.</summary>
 internal static class JournalQueriesScenario
 {
     private const int Nodes = 3;

@@ -65,7 +65,8 @@ internal sealed record JournalReport(
     private static IEnumerable<string> CheckProjection(string counter, string[]? state, IEnumerable<CounterLine> events)
     {
         if (state is null) yield break;
-        var deletable = CounterLine.KeepsEvents(counter) ? 0 : state.Length - (state.Length % CounterLine.EventsPerSnapshot);
+        var lastSnapshot = state.Length - (state.Length % CounterLine.EventsPerSnapshot);
+        var deletable = CounterLine.KeepsEvents(counter) ? 0 : lastSnapshot;
         var next = 0;
         foreach (var line in events)
         {

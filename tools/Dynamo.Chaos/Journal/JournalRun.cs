@@ -115,7 +115,8 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
 
     // Only the first application has the setting, so the other must notice the log by itself.
     private LaunchedProcess StartWriter(int application) => Start(
-        "journal-load", "--counters", string.Join(',', CountersOf(application)), "--global-queries", $"{application == 0}");
+        "journal-load", "--counters", string.Join(',', CountersOf(application)),
+        "--global-queries", $"{application == 0}");
 
     private LaunchedProcess StartProjection()
     {
@@ -129,7 +130,10 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         var contacts = Enumerable.Range(0, fleet.Count).Select(node => $"{bed.Host(node)}:{bed.RemotePort(node)}");
         var command = bed.Command(
             null,
-            ["dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", string.Join(',', contacts), .. arguments]);
+            [
+                "dotnet", options.ClientProgram!, program, $"--run={run}", "--contacts", string.Join(',', contacts),
+                .. arguments,
+            ]);
         _started.Add(new LaunchedProcess(command, _output.Enqueue));
         return _started[^1];
     }
