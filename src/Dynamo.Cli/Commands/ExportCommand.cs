@@ -52,6 +52,7 @@ internal static class ExportCommand
             var source = new StoredTables(store);
             var table = await source.Describe(parse.GetValue(name)!, cancel) ?? throw new CommandFailure(
                 ExitCode.Failure, $"There is no table {parse.GetValue(name)} in {source.Name}.");
+            TableSelection.RequireFilled(table);
 
             var isJson = session.WantsJson(parse);
             var report = new CopyReport(session.Terminal, isJson, isDryRun: false) { Noun = "item" };

@@ -25,7 +25,7 @@ internal static class ImportCommand
           dynamo import --from ./orders --table orders --overwrite
 
         Exit codes:
-          0  every item is in the table
+          0  every item is in the table, or was skipped by --if-absent
           1  some items or files were not imported; each is named
           2  the options are invalid
           3  the cluster is unreachable; run it again
@@ -43,16 +43,25 @@ internal static class ImportCommand
         };
         var table = TableOptions.Name("--table", "The table to import into. Default: the name in the export.");
         var overwrite = new Option<bool>("--overwrite") { Description = "Replace the table's items that differ." };
+        var ifAbsent = new Option<bool>("--if-absent")
+        {
+            Description = "Keep the table's items that differ, without reporting them as errors.",
+        };
         var dryRun = new Option<bool>("--dry-run") { Description = "Check the files, without writing." };
         var rate = new Option<int?>("--rate")
         {
             Description = "Write at most this many items per second. Default: no limit.",
             HelpName = "ITEMS",
         };
-        var command = new DocumentedCommand("import", Summary, Details) { from, table, overwrite, dryRun, rate };
+        var command = new DocumentedCommand("import", Summary, Details)
+        {
+            from, table, overwrite, ifAbsent, dryRun, rate,
+        };
         command.Validators.Add(result =>
         {
             if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
+            if (result.GetValue(overwrite) && result.GetValue(ifAbsent))
+                result.AddError("--overwrite cannot be combined with --if-absent.");
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
@@ -69,9 +78,12 @@ internal static class ImportCommand
             };
             var target = await CopyTarget.Open(node, session.Access(parse), CopyCommand.Retry, cancel);
             using var notes = new CopyNotes(CopyNotes.Temporary);
+            var existing = parse.GetValue(overwrite) ? ExistingItems.Replaced
+                : parse.GetValue(ifAbsent) ? ExistingItems.Kept
+                : ExistingItems.Reported;
             try
             {
-                await new TableImport(new TableRun(target, notes, options, report), parse.GetValue(overwrite))
+                await new TableImport(new TableRun(target, notes, options, report), existing)
                     .Run(name, source.Files, source.Definition, cancel);
             }
             catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)

@@ -149,11 +149,24 @@ internal sealed class CopyTarget : IDisposable
     /// <exception cref="CommandFailure">The request has failed, and some writes may have taken effect.</exception>
     public async Task<List<RejectedWrite>?> Replace(ItemBatch batch, CancellationToken cancel)
     {
-        var body = VersionsWireFormat.EncodeItemBatch(batch);
-        var response = await _node.Post($"{ReplacePath}?items=true", VersionsWireFormat.ContentType, body, cancel);
+        var response = await PostItems(VersionsWireFormat.EncodeItemBatch(batch), cancel);
         return JsonNode.Parse(response)!["refused"]?.AsArray().Select(static write => new RejectedWrite(
             (int)write!["index"]!, (bool)write["changed"]! ? Changed : (string)write["why"]!, (bool)write["again"]!))
             .ToList();
+    }
+
+    /// <summary>Returns the generation in which a table's new log starts; null if the node is too old.</summary>
+    public async Task<long?> LogGeneration(LogId log, CancellationToken cancel)
+    {
+        var body = VersionsWireFormat.EncodeItemBatch(new ItemBatch(TableType.CatalogKey("any"), 0, log, []));
+        try
+        {
+            return (long?)JsonNode.Parse(await _retry.Try(token => PostItems(body, token), cancel))!["generation"];
+        }
+        catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure)
+        {
+            return null;
+        }
     }
 
     /// <summary>Makes all later versions of a consistent type exceed a number. Returns the error, or null.</summary>
@@ -174,6 +187,9 @@ internal sealed class CopyTarget : IDisposable
     }
 
     public void Dispose() => _node.Dispose();
+
+    private Task<byte[]> PostItems(byte[] body, CancellationToken cancel) =>
+        _node.Post($"{ReplacePath}?items=true", VersionsWireFormat.ContentType, body, cancel);
 
     private async Task Send(HttpMethod method, string path, JsonObject body, CancellationToken cancel) =>
         await _retry.Try(async token =>

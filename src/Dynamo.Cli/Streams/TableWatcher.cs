@@ -27,7 +27,7 @@ internal sealed class TableWatcher(
     {
         try
         {
-            var shards = await Open(fromStart, cancel);
+            var shards = await OpenCurrent(fromStart, cancel);
             onStatus($"Watching the table {table} at {connection.Address}.");
             if (await Follow(shards, cancel)) return;
         }
@@ -43,8 +43,8 @@ internal sealed class TableWatcher(
 
     private static string? Text(JsonElement json, string name) => JsonInput.Member(json, name)?.ToString();
 
-    private static IEnumerable<JsonElement> List(JsonElement json, string name) =>
-        JsonInput.Member(json, name) is { } list ? JsonInput.Elements(list) : [];
+    private static List<JsonElement> Elements(JsonElement json, string name) =>
+        JsonInput.Member(json, name) is { } list ? [.. JsonInput.Elements(list)] : [];
 
     private static JsonElement Required(JsonElement json, string name) => JsonInput.Member(json, name)
         ?? throw new CommandFailure(ExitCode.Failure, $"The node's response lacks {name}.");
@@ -58,6 +58,20 @@ internal sealed class TableWatcher(
             "The node requires an access key. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.",
         _ => error.Message,
     };
+
+    // After a restore of the cluster, the first call on a stream replaces it.
+    private async Task<List<Shard>> OpenCurrent(bool fromStart, CancellationToken cancel)
+    {
+        try
+        {
+            return await Open(fromStart, cancel);
+        }
+        catch (ApiException error) when (error.Code == "ResourceNotFoundException" && _arn.Length > 0)
+        {
+            _arn = "";
+            return await Open(fromStart, cancel);
+        }
+    }
 
     private async Task<List<Shard>> Open(bool fromStart, CancellationToken cancel)
     {
@@ -80,7 +94,8 @@ internal sealed class TableWatcher(
             var stream = Required(
                 await Call("DescribeStream", new() { ["StreamArn"] = _arn, ["ExclusiveStartShardId"] = after }, cancel),
                 "StreamDescription");
-            foreach (var shard in List(stream, "Shards")) shards.Add(new Shard(Required(shard, "ShardId").ToString()));
+            foreach (var shard in Elements(stream, "Shards"))
+                shards.Add(new Shard(Required(shard, "ShardId").ToString()));
             after = Text(stream, "LastEvaluatedShardId");
         }
         while (after is not null);
@@ -125,7 +140,7 @@ internal sealed class TableWatcher(
         {
             var response = await Call("GetRecords", new() { ["ShardIterator"] = shard.Iterator }, cancel);
             shard.Iterator = Text(response, "NextShardIterator");
-            return new Page([.. List(response, "Records")]);
+            return new Page(Elements(response, "Records"));
         }
         catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
         {

@@ -27,6 +27,12 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     // A download of a bucket has the export in PREFIX/AWSDynamoDB/ID.
     private const int MaxDepth = 6;
 
+    private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
+    {
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
     /// <summary>Reads the manifests of the export in or below a directory.</summary>
     /// <exception cref="CommandFailure">There is not exactly one export, or it cannot be imported.</exception>
     public static ExportDirectory Open(string directory)
@@ -89,17 +95,12 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     private static List<T> ReadManifest<T>(string path)
     {
         if (!File.Exists(path)) throw Invalid(path, "The file is missing. Download the whole export.");
-        var options = new JsonSerializerOptions(JsonSerializerOptions.Web)
-        {
-            RespectNullableAnnotations = true,
-            RespectRequiredConstructorParameters = true,
-        };
         try
         {
             var reader = new Utf8JsonReader(ReadUtf8(path), new JsonReaderOptions { AllowMultipleValues = true });
             var values = new List<T>();
             while (reader.Read())
-                values.Add(JsonSerializer.Deserialize<T>(ref reader, options) ?? throw new JsonException());
+                values.Add(JsonSerializer.Deserialize<T>(ref reader, Strict) ?? throw new JsonException());
             return values;
         }
         catch (JsonException error)

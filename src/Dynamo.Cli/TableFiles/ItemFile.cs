@@ -102,8 +102,8 @@ internal sealed class ItemFile(string path)
             var reason = error.Message.Split(" LineNumber:")[0];
             var failed = Failed($"This is not valid JSON: {reason[..Math.Min(reason.Length, 200)]}");
 
-            // The lines of a response's items are missing from its text, and the error in a cut line is at its end.
-            var lines = part.Kind == JsonPartKind.ScanResponse ? 0 : bytes.TrimEnd("\r\n \t"u8).Count((byte)'\n');
+            // The error in a line that is cut short is found after its end.
+            var lines = bytes.TrimEnd("\r\n \t"u8).Count((byte)'\n');
             return failed with { Line = part.Line + Math.Min(error.LineNumber ?? 0, lines) };
         }
         catch (InvalidOperationException)

@@ -5,18 +5,31 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.TableFiles;
 
+/// <summary>The treatment of a key that has a different item in the table.</summary>
+internal enum ExistingItems
+{
+    /// <summary>The table's item stays, and is an error.</summary>
+    Reported,
+
+    /// <summary>The table's item stays, and counts as superseding the file's.</summary>
+    Kept,
+
+    /// <summary>The table's item is replaced.</summary>
+    Replaced,
+}
+
 /// <summary>Writes items to a table in concurrent batches, and reads them back.</summary>
 /// <remarks>
 /// It keeps no checkpoint. A repeated import finds the items that are there by comparing them, so it writes only the
 /// others. Items with the same key are written in the order in which they were added.
 /// </remarks>
-internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTally tally, bool overwrites)
+internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTally tally, ExistingItems existing)
     : IAsyncDisposable
 {
     private const int BatchItems = 32, BatchBytes = 1 << 20, ConcurrentBatches = 8;
 
     private const string Conflict = "The table has a different item with this key, and keeps it. "
-        + "To replace it, use --overwrite.";
+        + "Use --overwrite to replace such items, or --if-absent to skip them.";
 
     private readonly StoredTables _tables = new(run.Target.Reader);
     private readonly TableWriter _writer = new(run.Target, table, run.Rate);
@@ -77,14 +90,16 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
         else left = await Write(batch, cancel);
         _readsFirst = left.Exists(static entry => entry.Stored is not null);
 
+        var writes = new List<Entry>();
         foreach (var entry in left)
         {
             if (entry.IsStored) tally.Count(KeyResult.Unchanged);
-            else if (entry.Stored is not null && !overwrites) Reject(entry, Conflict);
+            else if (entry.Stored is null || existing == ExistingItems.Replaced) writes.Add(entry);
+            else if (existing == ExistingItems.Kept) tally.Count(KeyResult.Superseded);
+            else Reject(entry, Conflict);
         }
 
-        left = left.FindAll(entry => !entry.IsStored && (entry.Stored is null || overwrites));
-        foreach (var entry in await Write(left, cancel))
+        foreach (var entry in await Write(writes, cancel))
         {
             // A write that timed out may have taken effect, so that its retry failed.
             if (entry.IsStored) tally.Count(KeyResult.Copied);

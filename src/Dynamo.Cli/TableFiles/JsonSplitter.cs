@@ -71,6 +71,9 @@ internal sealed class JsonSplitter(Stream utf8)
             if (stop == Stop.Broken && _spansLines) throw Malformed();
             if (first != '{')
                 while (Peek() is not (End or '\n' or '\r')) Append(_topLevel, Next());
+
+            // The lines of a response's items are left out, so it is numbered from its end.
+            if (kind == JsonPartKind.ScanResponse) line = Line - _topLevel.WrittenSpan.Count((byte)'\n');
             yield return new JsonPart(line, _topLevel.WrittenMemory, kind);
         }
     }

@@ -6,7 +6,7 @@ using Dynamo.DynamoDb;
 namespace Dynamo.Cli.TableFiles;
 
 /// <summary>One run of <c>dynamo import</c>: checks the files, finds or creates the table, and imports.</summary>
-internal sealed class TableImport(TableRun run, bool overwrites)
+internal sealed class TableImport(TableRun run, ExistingItems existing)
 {
     // Files that start with this many errors are in another format, or belong to another table.
     private const int MaxLeadingErrors = 20;
@@ -25,9 +25,10 @@ internal sealed class TableImport(TableRun run, bool overwrites)
     {
         CheckFiles(files);
         var table = await _tables.Describe(name, cancel) ?? await Create(name, definition, cancel);
+        TableSelection.RequireFilled(table);
         var tally = new CopyTally(TableSelection.BucketOf(name));
         run.Report.Begin(tally);
-        await using (var importer = new ItemImporter(run, table, tally, overwrites))
+        await using (var importer = new ItemImporter(run, table, tally, existing))
         {
             foreach (var file in files) await Import(file, table, importer, tally, cancel);
             await importer.Flush(cancel);
@@ -58,8 +59,12 @@ internal sealed class TableImport(TableRun run, bool overwrites)
                 $"The table {name} does not exist, and the files do not define its keys. Create it with CreateTable.");
         }
 
-        var table = CopiedSettings.WithIdentity(definition, name, Guid.NewGuid().ToString());
-        return run.Options.IsDryRun ? table : await new DefinitionCopier(run).Copy(table, cancel);
+        var table = definition.WithId(Guid.NewGuid().ToString()) with { Name = name };
+        if (run.Options.IsDryRun) return table;
+        var created = await new DefinitionCopier(run).Copy(table, cancel);
+        foreach (var difference in CopiedHistory.Differences(table, created))
+            run.Report.Warn($"{TableSelection.Subject(name)}: {difference}");
+        return created;
     }
 
     private async Task Import(

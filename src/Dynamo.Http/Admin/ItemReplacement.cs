@@ -22,10 +22,11 @@ internal static class ItemReplacement
             return;
         }
 
-        // An empty batch tells a client whether the node supports this request.
+        // An empty batch tells a client that the node supports this request, and with a log, that log's generation.
         if (batch.Writes.Count == 0)
         {
-            await Respond(ctx, []).ConfigureAwait(false);
+            await (batch.Log is { } unused ? RespondWithGeneration(ctx, batch.Definition, unused) : Respond(ctx, []))
+                .ConfigureAwait(false);
             return;
         }
 
@@ -79,6 +80,16 @@ internal static class ItemReplacement
             Found or NotFound => Task.FromResult<Outcome>(new ConditionFailed(KeyExists: state is Found)),
             _ => Task.FromResult(state),
         };
+    }
+
+    // All logs of a bucket type have the same generation.
+    private static async Task RespondWithGeneration(HttpRequestContext ctx, Key key, LogId log)
+    {
+        var request = new LogExtentRequest(key.Bucket, log, Drains: false);
+        var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
+        await (outcome is LogExtent extent
+            ? HttpResponses.JsonObject(ctx, json => json.WriteNumber("generation", extent.Generation))
+            : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
     private static Task Respond(HttpRequestContext ctx, Outcome[] outcomes) => HttpResponses.JsonObject(

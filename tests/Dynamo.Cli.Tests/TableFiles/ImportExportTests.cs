@@ -65,7 +65,9 @@ public sealed class ImportExportTests : TableCopyFixture
         Assert.Contains("3=open", (await States(cluster)).Split(' '));
 
         await File.WriteAllLinesAsync(file, lines);
-        Assert.Contains("3 imported, 298 unchanged", Exits(0, await ImportFiles(cluster, file, "--overwrite")).Text);
+        var skipped = Exits(0, await ImportFiles(cluster, file, "--if-absent"));
+        Assert.Contains("1 imported, 298 unchanged; 2 superseded", skipped.Text);
+        Assert.Contains("2 imported, 299 unchanged", Exits(0, await ImportFiles(cluster, file, "--overwrite")).Text);
         var states = (await States(cluster, "by-state")).Split(' ');
         Assert.Equal(302, states.Length);
         Assert.Superset(new HashSet<string> { "2=open", "3=new", "103=new", "302=last" }, states.ToHashSet());

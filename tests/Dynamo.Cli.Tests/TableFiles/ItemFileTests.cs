@@ -54,6 +54,12 @@ public sealed class ItemFileTests : IDisposable
         Assert.Contains(error, lines[1]);
     }
 
+    [Theory]
+    [InlineData($"{{\n'Items': [\n{{\n'id': nothing\n}}\n]\n}}", 4)]
+    [InlineData($"{{\n'Items': [\n{A},\n{A}\n],\n'Count': two\n}}", 6)]
+    public async Task An_error_in_an_indented_file_is_reported_with_its_own_line(string text, int line) =>
+        Assert.StartsWith($"{line} This is not", (await Read(Encoding.UTF8.GetBytes(text.Replace('\'', '"'))))[^1]);
+
     [Fact]
     public async Task Another_encoding_and_an_oversized_item_are_errors()
     {

@@ -22,10 +22,11 @@ internal static class CopiedSettings
                select TerminalText.Escape($"{name} is {inSource} in the source, {inTarget} in the target.");
     }
 
-    /// <summary>Returns a new table with the keys and settings of another.</summary>
-    public static TableDefinition WithIdentity(TableDefinition source, string name, string id)
+    /// <summary>Returns a new table with the name, keys and settings of another, but without its history.</summary>
+    public static TableDefinition NewTable(TableDefinition source, string id)
     {
-        var copy = Apply(source, new(name, id, source.PartitionKey, source.SortKey) { CreatedAt = source.CreatedAt });
+        var copy = Apply(
+            source, new(source.Name, id, source.PartitionKey, source.SortKey) { CreatedAt = source.CreatedAt });
 
         // Every item gets its terms when it is copied, so no index needs a backfill.
         return copy with { Indexes = [.. copy.Indexes.Select(static index => index with { IsBackfilling = false })] };

@@ -16,6 +16,7 @@ internal sealed class DefinitionCopier(TableRun run)
     private const int MaxRecreations = 100, BatchKeys = 64;
 
     private readonly StoredTables _target = new(run.Target.Reader);
+    private HashSet<string>? _archived;
 
     /// <summary>Returns a table id that depends only on a string.</summary>
     public static string DeriveId(string from) =>
@@ -94,10 +95,13 @@ internal sealed class DefinitionCopier(TableRun run)
     private async Task<TableDefinition> Create(TableDefinition table, CancellationToken cancel)
     {
         if (!run.Target.IsActive(TableType.Name)) await CreateType(cancel);
+        _archived ??= [.. (await _target.Archive(cancel)).Select(static entry => entry.Id)];
         foreach (var id in IdsFor(table))
         {
-            if (await _target.IsDeleted(id, cancel)) continue;
-            var copy = CopiedSettings.WithIdentity(table, table.Name, id);
+            // A deleted table's stream outlives the purge of its items.
+            if (_archived.Contains(id) || await _target.IsDeleted(id, cancel)) continue;
+            var history = await CopiedHistory.Begin(table, run.Target, cancel);
+            var copy = CopiedSettings.NewTable(table, id) with { History = history };
 
             // Whatever earlier runs copied was deleted with the table.
             foreach (var keys in Unseen(run.Checkpoint, copy, long.MaxValue))

@@ -48,7 +48,13 @@ internal sealed class DynamoDbSource(
         var tags = await ReadTags(table.TableArn, cancel);
         if (tags is null) skipped.Add("its tags (the source lacks ListTagsOfResource)");
         await FindOtherSettings(table, skipped, cancel);
-        return SdkTables.DefinitionOf(table, timeToLive?.TimeToLiveDescription, tags ?? []);
+        var backups = await ReadOptional(
+            "point-in-time recovery", skipped,
+            token => client.DescribeContinuousBackupsAsync(new() { TableName = name }, token), cancel);
+        return SdkTables.DefinitionOf(table, timeToLive?.TimeToLiveDescription, tags ?? []) with
+        {
+            History = SdkTables.HistoryOf(table, backups?.ContinuousBackupsDescription?.PointInTimeRecoveryDescription),
+        };
     }
 
     public IReadOnlyList<string> Unsupported(string name) => _unsupported[name];

@@ -9,6 +9,8 @@ namespace Dynamo.Cli.Copy.Tables;
 /// <summary>Converts the AWS SDK's description of a table into a definition.</summary>
 internal static class SdkTables
 {
+    private const int MaxRecoveryDays = 35;
+
     /// <summary>Returns the definition, without warm throughput, which DynamoDB raises with the load.</summary>
     public static TableDefinition DefinitionOf(
         Sdk.TableDescription table, Sdk.TimeToLiveDescription? timeToLive, IEnumerable<Sdk.Tag> tags)
@@ -68,10 +70,17 @@ internal static class SdkTables
         ];
     }
 
+    /// <summary>Returns a history with only a table's stream and recovery settings; null for neither.</summary>
+    public static TableHistory? HistoryOf(Sdk.TableDescription table, Sdk.PointInTimeRecoveryDescription? recovery) =>
+        CopiedHistory.Begin(
+            table.StreamSpecification is { StreamEnabled: true } stream ? stream.StreamViewType?.Value : null,
+            recovery?.PointInTimeRecoveryStatus?.Value == "ENABLED"
+                ? Math.Clamp(recovery.RecoveryPeriodInDays ?? MaxRecoveryDays, 1, MaxRecoveryDays)
+                : 0);
+
     /// <summary>Returns the features of a table that have no counterpart.</summary>
     public static IEnumerable<string> Unsupported(Sdk.TableDescription table)
     {
-        if (table.StreamSpecification?.StreamEnabled == true) yield return "its stream";
         if (table.Replicas is { Count: > 0 }) yield return "its global table replicas";
         if (table.GlobalTableWitnesses is { Count: > 0 }) yield return "its global table witnesses";
         if (table.DisassociationProtectionEnabled == true) yield return "disassociation protection";

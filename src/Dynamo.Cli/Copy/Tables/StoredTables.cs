@@ -61,6 +61,17 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     public async Task<bool> HasType(CancellationToken cancel) =>
         (await store.Types([], cancel)).Any(static type => type is { Name: TableType.Name, IsActive: true });
 
+    /// <summary>Returns the table backups, and the deleted tables whose items or streams are still kept.</summary>
+    public async Task<List<TableDefinition>> Archive(CancellationToken cancel)
+    {
+        var archived = new List<TableDefinition>();
+        if (!await HasType(cancel)) return archived;
+        await foreach (var keys in Keys(BucketNamed(Catalog.ArchiveKey("", "").Bucket), cancel))
+            foreach (var key in keys)
+                if (await Read(key, cancel) is { } stored) archived.Add(Decode(TableCodec.Decode, stored));
+        return archived;
+    }
+
     /// <summary>Returns whether the items under a table id are being purged.</summary>
     public async Task<bool> IsDeleted(string id, CancellationToken cancel) =>
         await Read(TableType.DeletedKey(id), cancel) is not null;

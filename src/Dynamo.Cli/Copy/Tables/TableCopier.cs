@@ -31,6 +31,8 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
             table => run.Options.IsDryRun ? Count(table, cancel) : Copy(table, cancel), cancel);
         if (names is not null && run.Options is { Deletes: true, Tables.Count: 0 })
             await _selection.Try("tables", () => ReportDeletedTables(names, cancel));
+        if (names is not null && source is StoredTables stored && run.Options is { IsOwnBackup: false, Renaming: null })
+            await _selection.Try("table backups", () => ReportBackups(stored, cancel));
     }
 
     private async Task Count(TableDefinition table, CancellationToken cancel)
@@ -44,6 +46,9 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
     private async Task Copy(TableDefinition table, CancellationToken cancel)
     {
         var copy = await _definitions.Copy(_selection.InTarget(table), cancel);
+        if (!run.Options.IsOwnBackup)
+            foreach (var difference in CopiedHistory.Differences(table, copy))
+                run.Report.Warn($"{TableSelection.Subject(copy.Name)}: {difference}");
         var tally = Begin(table);
         var note = $"{DefinitionCopier.NotePrefix(copy)}scan";
         var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");
@@ -97,6 +102,19 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
             run.Report.Fail(
                 TableSelection.Subject(name),
                 "The source no longer has this table. A copy never deletes a table: use DeleteTable in the target.");
+        }
+    }
+
+    private async Task ReportBackups(StoredTables stored, CancellationToken cancel)
+    {
+        var backups = (await stored.Archive(cancel)).Where(entry => entry.IsBackup
+            && (run.Options.Tables.Count == 0 || run.Options.Tables.Contains(entry.Name)));
+        var names = backups.Select(static backup => backup.Name).Order(StringComparer.Ordinal);
+        foreach (var (name, count) in names.CountBy(static table => table))
+        {
+            run.Report.Warn(
+                $"{TableSelection.Subject(name)}: {CopyReport.Count(count, "table backup")} not copied. "
+                + "To move one, restore it in the source and copy that table.");
         }
     }
 

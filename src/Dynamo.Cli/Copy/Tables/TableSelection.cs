@@ -10,7 +10,7 @@ internal sealed record TableRenaming(string Name, string State = "")
 {
     /// <summary>Returns a table under this name. Its id changes, because the original may be beside it.</summary>
     public TableDefinition Apply(TableDefinition table) =>
-        CopiedSettings.WithIdentity(table, Name, DefinitionCopier.DeriveId($"{table.Id} {Name} {State}"));
+        table.WithId(DefinitionCopier.DeriveId($"{table.Id} {Name} {State}")) with { Name = Name };
 }
 
 /// <summary>Applies <c>--table</c> to a source, and confines an error to its table.</summary>
@@ -23,6 +23,12 @@ internal sealed class TableSelection(ITableSource source, CopyOptions options, C
 
     /// <summary>Returns the pseudo-bucket under which a table is reported.</summary>
     public static CopyBucket BucketOf(string table) => new(Label, table, null);
+
+    /// <summary>Returns a table, unless a restore has yet to fill it.</summary>
+    /// <exception cref="CommandFailure">The table is being restored.</exception>
+    public static TableDefinition RequireFilled(TableDefinition table) => table.Filling is null ? table
+        : throw new CommandFailure(
+            ExitCode.Failure, $"The table {table.Name} is being restored. Wait until it is active.");
 
     /// <summary>Returns a table of the source under the name that it has in the target.</summary>
     public TableDefinition InTarget(TableDefinition table) => options.Renaming?.Apply(table) ?? table;
@@ -42,7 +48,7 @@ internal sealed class TableSelection(ITableSource source, CopyOptions options, C
             var isAbsent = false;
             await Try(Subject(options.Renaming?.Name ?? name), async () =>
             {
-                if (await source.Describe(name, cancel) is { } table) await process(table);
+                if (await source.Describe(name, cancel) is { } table) await process(RequireFilled(table));
                 else isAbsent = true;
             });
             if (!isAbsent) found.Add(name);

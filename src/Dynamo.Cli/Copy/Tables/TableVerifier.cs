@@ -38,6 +38,7 @@ internal sealed class TableVerifier(ITableSource source, CopyTarget target, Copy
         var copy = await _target.Describe(name, cancel)
             ?? throw new CommandFailure(ExitCode.Failure, "the table is missing in the target.");
         foreach (var difference in CopiedSettings.Differences(table, copy)) report.Fail(subject, difference);
+        foreach (var difference in CopiedHistory.Differences(table, copy)) report.Fail(subject, difference);
         if (!table.Keys.SequenceEqual(copy.Keys)) return;
 
         var bucket = TableSelection.BucketOf(name);

@@ -50,7 +50,7 @@ internal sealed class TableWriter(CopyTarget target, TableDefinition table, KeyR
         {
             var (current, version) = _definition ??= await ReadDefinition(token);
             var batch = new ItemBatch(
-                TableType.CatalogKey(table.Name), version, Log: null,
+                TableType.CatalogKey(table.Name), version, current.Capture?.Log,
                 left.ConvertAll(i => new ItemBatchWrite(writes[i].Key, writes[i].Version, Encode(current, writes[i]))));
             if (await target.Replace(batch, token) is not { } rejected)
             {
@@ -70,6 +70,8 @@ internal sealed class TableWriter(CopyTarget target, TableDefinition table, KeyR
         IReadOnlyList<TableWrite> writes, List<int> part, string?[] errors, CancellationToken cancel)
     {
         var (current, _) = await ReadDefinition(cancel);
+        if (current.IsCapturing)
+            throw new CommandFailure(ExitCode.Failure, "The table has a change log, which this node cannot write to.");
         await Parallel.ForEachAsync(
             part, new ParallelOptions { MaxDegreeOfParallelism = SingleWriteConcurrency, CancellationToken = cancel },
             async (i, token) => errors[i] = await target.Replace(
