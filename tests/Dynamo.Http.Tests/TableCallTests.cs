@@ -19,13 +19,13 @@ public sealed class TableCallTests(TableCluster tables) : IClassFixture<TableClu
         "write-statement", Right.Write, "ExecuteStatement",
         @"'Statement':'DELETE FROM \'write-statement\' WHERE id = ?','Parameters':[{'S':'a'}],")]
     [InlineData("administer", Right.Administer, "DeleteTable", "")]
-    public async Task An_operation_requires_its_own_permission(string table, Right needed, string target, string members)
+    public async Task Each_operation_has_its_permission(string table, Right needed, string target, string members)
     {
         await tables.Create(table);
         await tables.Put(table, "a", "'n':{'N':'1'}");
         Right[] rights = [Right.Read, Right.Write, Right.Administer];
-        var options = new HttpOptions { Tokens = [.. rights.Select(static r => new AccessToken("t", r) { Token = $"{r}" })] };
-        await using var http = await DynamoHttp.StartAsync(tables.Node.Port, options);
+        AccessToken[] tokens = [.. rights.Select(static right => new AccessToken("t", right) { Token = $"{right}" })];
+        await using var http = await DynamoHttp.StartAsync(tables.Node.Port, new HttpOptions { Tokens = tokens });
         Task<(int Status, string Body)> Send(Right right) => tables.Send(
             $"{http.Url}/admin/dynamodb", target, $"{{{members}'TableName':'{table}'}}",
             ("Authorization", $"Bearer {right}"));

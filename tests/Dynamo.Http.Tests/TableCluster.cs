@@ -56,6 +56,9 @@ public sealed class TableCluster : IAsyncLifetime, IAsyncDisposable
         Call("PutItem", table, $$"""'Item':{'id':{'S':'{{id}}'}, {{attributes}} }""");
 
     /// <summary>Returns an item as JSON with single quotes, or null.</summary>
-    public async Task<string?> Get(string table, string id) =>
-        (await Call("GetItem", table, $$"""'Key':{'id':{'S':'{{id}}'} }"""))["Item"]?.ToJsonString().Replace('"', '\'');
+    public async Task<string?> Get(string table, string id)
+    {
+        var response = await Call("GetItem", table, $$"""'Key':{'id':{'S':'{{id}}'} }""");
+        return response["Item"]?.ToJsonString().Replace('"', '\'');
+    }
 }

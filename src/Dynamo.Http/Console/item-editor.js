@@ -73,7 +73,8 @@ export class ItemEditor {
   #drawForm(stored, initial) {
     let isPlain = prefersPlain;
     let unedited = formatItem(initial, isPlain);
-    const text = h("textarea", { id: "item-text", rows: Math.min(20, unedited.split("\n", 20).length + 3), spellcheck: "false", value: unedited });
+    const rows = Math.min(20, Math.ceil(unedited.split("\n", 20).length + unedited.length / 200) + 2);
+    const text = h("textarea", { id: "item-text", rows, spellcheck: "false", value: unedited });
     text.setSelectionRange(0, 0);
     const hint = h("p", { class: "quiet", hidden: !isPlain }, PLAIN_HINT);
     const error = errorLine("item-wrong");

@@ -6,6 +6,7 @@ const TAGS = ["$B", "$SS", "$NS", "$BS", "$M"];
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|[^\s"{}[\],:]+/g;
 const PREVIEW_LENGTH = 120;
+const MAX_LINES = 5000;
 
 // In a parsed document, a number is a Digits and an object is a Map.
 class Digits {
@@ -19,7 +20,12 @@ export function parseItem(text, isPlain) {
   return toObject(root, isPlain ? fromPlain : fromTyped);
 }
 
-export const formatItem = (item, isPlain) => print(toMap(item, isPlain ? toPlain : toTyped), "");
+export function formatItem(item, isPlain) {
+  const root = toMap(item, isPlain ? toPlain : toTyped);
+  const text = print(root, "");
+  // A text area takes seconds to lay out the lines of a large nested item.
+  return text.split("\n", MAX_LINES + 1).length > MAX_LINES ? print(root) : text;
+}
 
 // Returns the start of a value as one line. It leaves out the quotes of a string, and the tags.
 export function preview(value) {

@@ -29,12 +29,14 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         await Press(page, "Create the table");
         await Expect(page["items"]).ToContainTextAsync("No items were found.");
 
-        await tables.Call("UpdateTimeToLive", "orders", "'TimeToLiveSpecification':{'Enabled':true,'AttributeName':'until'}");
+        await tables.Call(
+            "UpdateTimeToLive", "orders", "'TimeToLiveSpecification':{'Enabled':true,'AttributeName':'until'}");
         await Task.WhenAll(Enumerable.Range(1, 30).Select(i => tables.Call(
             "PutItem", "orders",
             $$"""
-            'Item':{'customer':{'S':'alice'},'number':{'N':'{{i}}'},'status':{'S':'{{(i % 10 == 0 ? "open" : "paid")}}'},
-                'note':{'S':'{{Markup}}'},'tags':{'SS':['gift','milk']},'{{(i == 2 ? "constructor" : "total")}}':{'N':'9.5'} }
+            'Item':{'customer':{'S':'alice'},'number':{'N':'{{i}}'},'note':{'S':'{{Markup}}'},
+                'status':{'S':'{{(i % 10 == 0 ? "open" : "paid")}}'},'tags':{'SS':['gift','milk']},
+                '{{(i == 2 ? "constructor" : "total")}}':{'N':'9.5'} }
             """)));
         await page.Page.ReloadAsync();
         await Expect(page["table-facts"].Locator("dd:nth-child(2)")).ToContainTextAsync(
@@ -77,6 +79,9 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         await Expect(page["tables"]).ToContainTextAsync("by-status");
         await Inspect(page, "table-list");
         await page["tables"].GetByRole(AriaRole.Link, new() { Name = "orders" }).ClickAsync();
+        await OpenTab(page, "Stream");
+        await Press(page, "Enable the stream");
+        await Expect(page["stream-status"]).ToContainTextAsync(new Regex("is being enabled|Following"));
         await OpenTab(page, "Restore or delete");
         await page["delete-table-name"].FillAsync("order");
         await page["delete-table-name"].PressAsync("Enter");
@@ -191,7 +196,8 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
     [BrowserFact]
     public async Task A_stream_is_followed_and_its_table_is_restored_to_a_point_in_time()
     {
-        await tables.Create("carts", "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'NEW_AND_OLD_IMAGES'},");
+        await tables.Create(
+            "carts", "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'NEW_AND_OLD_IMAGES'},");
         await tables.Put("carts", "early", "'n':{'N':'1'}");
         var page = await Open();
         await page.Go(tables.Node.Url, "tables/carts/recovery");
@@ -218,7 +224,8 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         await page["restore-time"].PressAsync("Enter");
         await Expect(page["restore-wrong"]).ToContainTextAsync("is not a valid time");
         await Inspect(page, "table-recovery");
-        await page["restore-time"].FillAsync(FormattableString.Invariant($"{beforeMistake:yyyy-MM-dd HH:mm:ss.fff} UTC"));
+        await page["restore-time"].FillAsync(
+            FormattableString.Invariant($"{beforeMistake:yyyy-MM-dd HH:mm:ss.fff} UTC"));
         await page["restore-time"].PressAsync("Enter");
         await Expect(page["head-table"]).ToHaveTextAsync("carts-restored");
         await Expect(page["head-items"]).ToHaveTextAsync("2 items");
@@ -226,10 +233,10 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         Assert.Empty(page.Errors);
     }
 
-    private static async Task FillSchema(ILocator row, string name, string partitionKey, string sortKey, string sortType)
+    private static async Task FillSchema(ILocator row, string name, string hashKey, string sortKey, string sortType)
     {
         await row.Locator("[name=name]").FillAsync(name);
-        await row.Locator("[name=HASH]").FillAsync(partitionKey);
+        await row.Locator("[name=HASH]").FillAsync(hashKey);
         await row.Locator("[name=RANGE]").FillAsync(sortKey);
         await row.Locator("[name=RANGE-type]").SelectOptionAsync(sortType);
     }
@@ -262,7 +269,8 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
     // Checks the view in both themes and on a narrow screen.
     private static async Task Inspect(WatchedPage page, string name)
     {
-        foreach (var (scheme, width) in new[] { (ColorScheme.Dark, 400), (ColorScheme.Dark, 1280), (ColorScheme.Light, 1280) })
+        (ColorScheme, int)[] screens = [(ColorScheme.Dark, 400), (ColorScheme.Dark, 1280), (ColorScheme.Light, 1280)];
+        foreach (var (scheme, width) in screens)
         {
             await page.Page.SetViewportSizeAsync(width, 900);
             await page.Page.EmulateMediaAsync(new() { ColorScheme = scheme });
