@@ -12,7 +12,7 @@ internal static class CopySource
     {
         var hold = new CopyHold(Guid.NewGuid().ToString(), call.Time.GetUtcNow());
         var held = source.Archived is null
-            ? await call.Service.Histories.Change(source, (current, _) => current.Id == source.Id
+            ? await call.Service.Histories.Change(source, drains: false, (current, _) => current.Id == source.Id
                 ? current with { Holds = current.Holds.Add(hold) }
                 : throw BackupOperations.TableNotFound(source.Name)).ConfigureAwait(false)
             : await call.Catalog.TryChange(source, current => current.IsBackup
@@ -49,11 +49,15 @@ internal static class CopySource
     /// <summary>Returns the job that copies every write to a held source that has been acknowledged so far.</summary>
     public static async Task<CopyJob> Latest(ApiCall call, TableDefinition source, string jobId)
     {
-        if (source.History is null) return new CopyJob(jobId, source.Name, source.Id, source.Archived!.CreatedAt);
+        if (source.History is null)
+            return new CopyJob(jobId, source.Name, source.Id, source.Archived!.CreatedAt)
+            {
+                Generation = await call.Service.Histories.ReadGeneration(source).ConfigureAwait(false),
+            };
         var complete = await call.Service.Histories.Complete(source, CancellationToken.None).ConfigureAwait(false);
         if (complete?.History?.CompleteAt is null) throw Changed(source);
         var checkpoint = await call.Service.Histories.LogOf(complete).TakeCheckpoint().ConfigureAwait(false);
-        return new CopyJob(jobId, source.Name, source.Id, source.Archived?.CreatedAt ?? checkpoint.Time) { From = checkpoint };
+        return JobOf(complete, jobId, source.Archived?.CreatedAt ?? checkpoint.Time, checkpoint);
     }
 
     /// <summary>Returns the job that copies a held source as it was at a time.</summary>
@@ -61,8 +65,11 @@ internal static class CopySource
     {
         var checkpoint = await call.Service.Histories.LogOf(source).CheckpointsUntil(time)
             .FirstOrDefaultAsync(found => found.Epoch == source.History!.Epoch).ConfigureAwait(false);
-        return new CopyJob(jobId, source.Name, source.Id, time) { From = checkpoint ?? throw Changed(source), ReadsOn = true };
+        return JobOf(source, jobId, time, checkpoint ?? throw Changed(source)) with { ReadsOn = true };
     }
+
+    private static CopyJob JobOf(TableDefinition source, string id, DateTimeOffset time, Checkpoint from) =>
+        new(id, source.Name, source.Id, time) { From = from, Generation = source.History!.Generation };
 
     private static ApiException Changed(TableDefinition source) => new(
         "TableInUseException", $"The table {source.Name} was deleted, or its history has just changed. Repeat the request.");

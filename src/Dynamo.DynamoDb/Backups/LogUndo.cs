@@ -15,15 +15,31 @@ internal sealed class LogUndo(
 
     private Checkpoint From => job.From!;
 
+    /// <summary>Returns the first page to undo in each shard.</summary>
+    /// <remarks>It must end before the scan, which has to see every change that is kept, whatever the clocks say.</remarks>
+    public async Task<long[]> FindCuts()
+    {
+        long[] cuts = [.. From.After.Select(static end => end.Page)];
+        if (!job.ReadsOn) return cuts;
+        var ends = await Drain().ConfigureAwait(false);
+        var until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        for (var shard = 0; shard < cuts.Length; shard++)
+            await foreach (var (number, page) in Read(shard, cuts[shard], ends[shard].Page).ConfigureAwait(false))
+            {
+                // A page without a trusted time is kept only if a later one is.
+                if (page.Time > until) break;
+                if (page.Time != 0) cuts[shard] = number + 1;
+            }
+
+        return cuts;
+    }
+
     /// <summary>Passes on the values to write, of which a later one for a key replaces an earlier one.</summary>
     /// <remarks>It must begin after the scan, so that the drained log has every change that the scan has seen.</remarks>
-    public async Task Run(Func<IEnumerable<(Key Key, Value? Value)>, Task> write)
+    public async Task Run(long[] cuts, Func<IEnumerable<(Key Key, Value? Value)>, Task> write)
     {
-        var ends = ((LogExtent)await persist(async () => await log.Drain().ConfigureAwait(false)).ConfigureAwait(false)).Ends;
+        var ends = await Drain().ConfigureAwait(false);
         var shards = Enumerable.Range(0, ends.Length).ToArray();
-        var cuts = new long[ends.Length];
-        foreach (var shard in shards) cuts[shard] = await FindCut(shard, ends[shard].Page).ConfigureAwait(false);
-
         var cut = new RestoreCut([.. cuts]);
         foreach (var shard in shards) await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
         foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard].Page).ConfigureAwait(false);
@@ -31,15 +47,8 @@ internal sealed class LogUndo(
         foreach (var shard in shards) await Undo(cut, shard, ends[shard].Page, write).ConfigureAwait(false);
     }
 
-    // A page without a trusted time may be later than the requested one.
-    private async Task<long> FindCut(int shard, long end)
-    {
-        if (!job.ReadsOn) return From.After[shard].Page;
-        var until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        await foreach (var (number, page) in Read(shard, From.After[shard].Page, end).ConfigureAwait(false))
-            if (page.Time == 0 || page.Time > until) return number;
-        return end;
-    }
+    private async Task<ImmutableArray<LogOffset>> Drain() =>
+        ((LogExtent)await persist(async () => await log.Drain().ConfigureAwait(false)).ConfigureAwait(false)).Ends;
 
     private async Task Observe(RestoreCut cut, int shard, long first, long end)
     {
@@ -80,7 +89,7 @@ internal sealed class LogUndo(
 
     private async Task<ImmutableArray<LogPage>> ReadSlice(int shard, long first, long end) =>
         await persist(async () => await log.Read(shard, first, end - first).ConfigureAwait(false)).ConfigureAwait(false)
-            is LogSlice { Pages.IsEmpty: false } slice && slice.Generation == source.History!.Generation
+            is LogSlice { Pages.IsEmpty: false } slice
             ? slice.Pages
             : throw new CopyImpossibleException($"a part of the history of the table {source.Name} is gone");
 }

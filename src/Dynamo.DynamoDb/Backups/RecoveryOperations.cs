@@ -18,12 +18,9 @@ internal static class RecoveryOperations
         var table = await BackupOperations.ReadTable(call, name).ConfigureAwait(false);
         if (isEnabled)
         {
-            table = await call.Service.Histories.Change(table, (current, _) => WithDays(
+            table = await call.Service.Histories.Change(table, drains: false, (current, _) => WithDays(
                 current, requestedDays ?? (current.History!.RecoveryDays is > 0 and var days ? days : MaxDays)))
                 .ConfigureAwait(false);
-            var log = call.Service.Histories.LogOf(table);
-            if (table.History!.CompleteAt is not null)
-                await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
         }
         else
         {
@@ -31,14 +28,15 @@ internal static class RecoveryOperations
         }
 
         call.Sweeper.Wake();
-        await WriteDescription(call, table).ConfigureAwait(false);
+        await WriteDescription(call, table, takesCheckpoint: true).ConfigureAwait(false);
     }
 
     public static async Task DescribeContinuousBackups(ApiCall call)
     {
         var name = call.Request.TableName();
         var table = await call.Catalog.Read(name).ConfigureAwait(false) ?? throw BackupOperations.TableNotFound(name);
-        await WriteDescription(call, await call.Service.Histories.Renew(table).ConfigureAwait(false)).ConfigureAwait(false);
+        table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
+        await WriteDescription(call, table, takesCheckpoint: false).ConfigureAwait(false);
     }
 
     public static async Task RestoreTableFromBackup(ApiCall call)
@@ -114,7 +112,24 @@ internal static class RecoveryOperations
         return (await call.Service.Histories.EarliestRestorable(table, now).ConfigureAwait(false), table.Archived?.CreatedAt ?? now);
     }
 
-    private static async Task WriteDescription(ApiCall call, TableDefinition table)
+    // The setting is reported even if the times are unknown: Terraform would otherwise replace the table.
+    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> TryReadWindow(
+        ApiCall call, TableDefinition table, bool takesCheckpoint)
+    {
+        try
+        {
+            if (table.History is not { RecoveryDays: > 0, CompleteAt: not null }) return default;
+            var log = call.Service.Histories.LogOf(table);
+            if (takesCheckpoint) await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
+            return await ReadWindow(call, table).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            return default;
+        }
+    }
+
+    private static async Task WriteDescription(ApiCall call, TableDefinition table, bool takesCheckpoint)
     {
         var (json, days) = (call.Response, table.History?.RecoveryDays ?? 0);
         json.WriteStartObject("ContinuousBackupsDescription");
@@ -122,7 +137,7 @@ internal static class RecoveryOperations
         json.WriteStartObject("PointInTimeRecoveryDescription");
         json.WriteString("PointInTimeRecoveryStatus", days > 0 ? "ENABLED" : "DISABLED");
         if (days > 0) json.WriteNumber("RecoveryPeriodInDays", days);
-        if (days > 0 && await ReadWindow(call, table).ConfigureAwait(false) is ({ } earliest, var latest))
+        if (await TryReadWindow(call, table, takesCheckpoint).ConfigureAwait(false) is ({ } earliest, var latest))
         {
             json.WriteTime("EarliestRestorableDateTime", earliest);
             json.WriteTime("LatestRestorableDateTime", latest > earliest ? latest : earliest);

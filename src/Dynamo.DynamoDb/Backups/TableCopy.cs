@@ -72,6 +72,8 @@ internal sealed class TableCopy
     private async Task Fill()
     {
         var source = await ReadSource().ConfigureAwait(false);
+        var undo = Job.From is null ? null : new LogUndo(new TableLog(_store, source), source, Job, Persist, EndPage);
+        var cuts = undo is null ? [] : await undo.FindCuts().ConfigureAwait(false);
 
         // A backup needs no index terms, because a restore computes them.
         var writer = new ItemBatches(
@@ -86,12 +88,7 @@ internal sealed class TableCopy
             await EndPage().ConfigureAwait(false);
         }
 
-        if (Job.From is not null)
-        {
-            var undo = new LogUndo(new TableLog(_store, source), source, Job, Persist, EndPage);
-            await undo.Run(items => writer.Write(items, _cancel)).ConfigureAwait(false);
-        }
-
+        if (undo is not null) await undo.Run(cuts, items => writer.Write(items, _cancel)).ConfigureAwait(false);
         await ReadSource().ConfigureAwait(false);
         await Persist(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
         {
@@ -101,13 +98,14 @@ internal sealed class TableCopy
         await CheckTarget().ConfigureAwait(false);
     }
 
-    // While the hold and the log's epoch last, no item is purged, and every change is captured.
+    // While the hold, the generation and the log's epoch last, no item is purged or lost, and every change is captured.
     private async Task<TableDefinition> ReadSource() =>
         await Persist(() => CopySource.Find(Catalog, Job)).ConfigureAwait(false) is { } source
         && source.Holds.Any(hold => hold.Id == Job.Id)
+        && await Persist(() => _service.Histories.ReadGeneration(source)).ConfigureAwait(false) == Job.Generation
         && (Job.From is not { } from || (source.History?.Log, source.History?.Epoch) == (from.Log, from.Epoch))
             ? source
-            : throw new CopyImpossibleException($"the table {Job.SourceName} or its history has been replaced");
+            : throw new CopyImpossibleException($"the table {Job.SourceName} or its history has been replaced, or a loss was accepted");
 
     private async Task Discard()
     {

@@ -28,25 +28,31 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
 
     public TableLog LogOf(TableDefinition table) => new(store, table);
 
+    /// <summary>Returns the current <see cref="LogExtent.Generation"/>, which is the same for all logs.</summary>
+    public async Task<long> ReadGeneration(TableDefinition table) =>
+        (await new TableLog(store, table, new LogId(0, Shards: 1)).ReadExtent().ConfigureAwait(false)).Generation;
+
     /// <summary>Returns a table that has not been created yet with a history, which is complete from the start.</summary>
     public async Task<TableDefinition> Begin(TableDefinition table, string viewType)
     {
-        var log = TableHistory.NewLog();
-        var extent = await new TableLog(store, table, log).ReadExtent().ConfigureAwait(false);
-        var history = new TableHistory(log, extent.Generation) { CompleteAt = DateTimeOffset.UnixEpoch };
+        var (log, generation) = (TableHistory.NewLog(), await ReadGeneration(table).ConfigureAwait(false));
+        var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
         return table with { History = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]) };
     }
 
     /// <summary>Changes a table's definition, which first gets a history unless it has one.</summary>
     /// <remarks>The caller must wait for the caches before it relies on capture.</remarks>
     /// <param name="table">The table, as it was just read.</param>
-    /// <param name="change">The change, which also receives the ends of the shards after a drain.</param>
-    public async Task<TableDefinition> Change(TableDefinition table, Func<TableDefinition, long[], TableDefinition> change)
+    /// <param name="drains">Whether the ends must follow every change that has committed.</param>
+    /// <param name="change">The change, which also receives the ends of the shards.</param>
+    public async Task<TableDefinition> Change(
+        TableDefinition table, bool drains, Func<TableDefinition, long[], TableDefinition> change)
     {
         while (true)
         {
             var (read, log, isOutdated) = (table, table.History?.Log ?? TableHistory.NewLog(), false);
-            var extent = await new TableLog(store, table, log).Drain().ConfigureAwait(false);
+            var access = new TableLog(store, table, log);
+            var extent = await (drains ? access.Drain() : access.ReadExtent()).ConfigureAwait(false);
             table = await Renew(read, extent.Generation).ConfigureAwait(false);
             if (!ReferenceEquals(table, read)) continue;
             table = await catalog.Update(read.Name, current =>
@@ -61,7 +67,21 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
 
     /// <summary>Returns a table's definition, with a new log if a loss has been accepted since its log began.</summary>
     public async Task<TableDefinition> Renew(TableDefinition table) => table.History is null ? table
-        : await Renew(table, (await LogOf(table).ReadExtent().ConfigureAwait(false)).Generation).ConfigureAwait(false);
+        : await Renew(table, await ReadGeneration(table).ConfigureAwait(false)).ConfigureAwait(false);
+
+    /// <summary>Works like <see cref="Renew(TableDefinition)"/>, but returns the definition as it is after a failure.</summary>
+    /// <remarks>The generation is in another partition, whose failure must not hide the definition.</remarks>
+    public async Task<TableDefinition> TryRenew(TableDefinition table)
+    {
+        try
+        {
+            return await Renew(table).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            return table;
+        }
+    }
 
     /// <inheritdoc cref="Renew(TableDefinition)"/>
     /// <param name="table">The table.</param>

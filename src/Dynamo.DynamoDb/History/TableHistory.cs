@@ -99,6 +99,9 @@ internal sealed record CopyJob(string Id, string SourceName, string SourceId, Da
     /// <summary>The ARN of the source if it is a backup, otherwise null.</summary>
     public string? BackupArn { get; init; }
 
+    /// <summary>The <see cref="LogExtent.Generation"/> in which the job began.</summary>
+    public long Generation { get; init; }
+
     /// <summary>The checkpoint from which later changes are undone, or null if the source cannot change.</summary>
     public Checkpoint? From { get; init; }
 

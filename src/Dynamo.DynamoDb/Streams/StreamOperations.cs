@@ -6,6 +6,10 @@ internal static class StreamOperations
     private const int MaxListed = 100, MaxRecords = 1000, MaxResponseBytes = 1 << 20;
     private const int MinArnLength = 37, MaxArnLength = 1024;
 
+    // The index in the sequence number of a page's last record. A consumer that has read it can therefore resume even
+    // after that page has been trimmed.
+    private const int LastIndex = LogPage.MaxEntries - 1;
+
     public static async Task ListStreams(ApiCall call)
     {
         var request = call.Request;
@@ -32,7 +36,7 @@ internal static class StreamOperations
         _ = (filter?.Enum("Type", "CHILD_SHARDS"), filter?.String("ShardId", 28, 65));
         var name = TableStream.ReadArn(request, arn, "streamArn");
         var stream = await TableStream.Find(call.Catalog, name).ConfigureAwait(false);
-        await CheckGeneration(call, stream, (await LogOf(call, stream).ReadExtent().ConfigureAwait(false)).Generation)
+        await CheckGeneration(call, stream, await call.Service.Histories.ReadGeneration(stream.Table).ConfigureAwait(false))
             .ConfigureAwait(false);
 
         // Shards never split, so none has children.
@@ -86,10 +90,12 @@ internal static class StreamOperations
         else if (sequence is not null)
         {
             (page, index) = TableStream.ParseSequenceNumber(sequence) ?? (-1, 0);
-            if (page < stream.Definition.Starts[shard] || page > end || (page == end && index > 0))
+
+            // A consumer can have read past the end of a disabled stream while the caches still showed it as enabled.
+            if (page < stream.Definition.Starts[shard] || (page, index).CompareTo((extent.Ends[shard].Page, 0)) > 0)
                 throw ApiException.Validation($"Invalid SequenceNumber for the shard {shardId}: {sequence}");
+            if (type == "AFTER_SEQUENCE_NUMBER") (page, index) = index == LastIndex ? (page + 1, 0) : (page, index + 1);
             if (page < extent.Starts[shard].Page) throw Trimmed();
-            if (type == "AFTER_SEQUENCE_NUMBER") index++;
         }
 
         call.Response.WriteString("ShardIterator", new ShardIterator(stream.Log.Value, shard, page, index).Format(stream.Arn));
@@ -117,8 +123,7 @@ internal static class StreamOperations
     private static async Task<List<StreamRecord>> ReadRecords(
         ApiCall call, TableStream stream, ShardIterator at, int limit, Action<ShardIterator> advance)
     {
-        // The first page may have no entries left.
-        var slice = await LogOf(call, stream).Read(at.Shard, at.Page, Math.Min(limit + 1, stream.EndOf(at.Shard) - at.Page))
+        var slice = await LogOf(call, stream).Read(at.Shard, at.Page, Math.Min(limit, stream.EndOf(at.Shard) - at.Page))
             .ConfigureAwait(false);
         await CheckGeneration(call, stream, slice.Generation).ConfigureAwait(false);
         if (at.Page < slice.Start) throw Trimmed();
@@ -128,9 +133,13 @@ internal static class StreamOperations
         var (records, bytes) = (new List<StreamRecord>(), 0L);
         foreach (var page in slice.Pages)
         {
+            var last = page.Entries.Length - 1;
+            while (last > 0 && !page.Entries[last].Change.HasImages) last--;
+            if (at.Index == LastIndex) at = at with { Index = last };
             for (; at.Index < page.Entries.Length; at = at with { Index = at.Index + 1 })
             {
-                if (StreamRecord.Of(stream, at, page.Entries[at.Index].Change) is not { } record) continue;
+                var named = at.Index == last ? at with { Index = LastIndex } : at;
+                if (StreamRecord.Of(stream, named, page.Entries[at.Index].Change) is not { } record) continue;
                 if (records.Count == limit || (records.Count > 0 && bytes + record.Size > MaxResponseBytes)) break;
                 records.Add(record);
                 bytes += record.Size;

@@ -14,6 +14,9 @@ internal sealed class SweepClaim
     private readonly Key _key;
     private ReadOnlyMemory<byte> _context;
 
+    // Whether the last renewal has failed, and so may have replaced the version that the context names.
+    private bool _isUnknown;
+
     private SweepClaim(SweepStore store, Key key)
     {
         _store = store;
@@ -41,7 +44,12 @@ internal sealed class SweepClaim
     public async Task<bool> Renew()
     {
         var holder = new Value { Body = System.Text.Encoding.UTF8.GetBytes(_store.Node.Self.Name) };
+        var wasUnknown = _isUnknown;
+        _isUnknown = true;
+        if (wasUnknown && await _store.Read(_key).ConfigureAwait(false) is { } found && holder.Equals(found.Siblings[0].Value))
+            _context = found.Context;
         var stored = await _store.CompareAndSet(_key, _context, holder, Lifetime).ConfigureAwait(false);
+        _isUnknown = false;
         if (stored is null) return false;
         _context = stored.Context;
         return true;

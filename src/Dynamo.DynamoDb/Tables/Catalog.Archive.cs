@@ -61,9 +61,10 @@ internal sealed partial class Catalog
     }
 
     // A stream ends after the table's last write, and stays readable. So do the items, if a restore may need them.
-    private async Task ArchiveIfNeeded(TableDefinition table)
+    // The move is a transaction, or a node that has paused could add the entry again after its items were purged.
+    private async Task<bool> TryMoveToArchive(Entry deleting)
     {
-        if (table.History is not { } history) return;
+        var table = deleting.Table;
         var extent = await new TableLog(new SweepStore(_node), table).Drain().ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(_node, table).ConfigureAwait(false);
         var now = extent.Time == 0 ? _clock.GetUtcNow() : TableLog.TimeOf(extent);
@@ -73,11 +74,21 @@ internal sealed partial class Catalog
             ItemCount = statistics?.ItemCount ?? 0,
             SizeBytes = statistics?.SizeBytes ?? 0,
         };
-        await AddToArchive(table with
+        var archived = table with
         {
             IsDeleting = false,
             Archived = entry,
-            History = history.WithoutStream(now, extent.Ends.Select(static end => end.Page)),
-        }).ConfigureAwait(false);
+            History = table.History!.WithoutStream(now, extent.Ends.Select(static end => end.Page)),
+        };
+        var remove = new TransactionAction(table.StoredKey, ActionKind.Delete, WriteCondition.Unchanged)
+        {
+            Context = deleting.Found.Context,
+        };
+        var add = new TransactionAction(archived.StoredKey, ActionKind.Put, Value: TableCodec.Encode(archived));
+        var outcome = await _node.Execute(new CommitRequest([remove, add]) { MayWriteTables = true }).ConfigureAwait(false);
+
+        // Two nodes that cancel each other must drift apart.
+        if (outcome is Canceled) await Task.Delay(TypePollInterval * Random.Shared.NextDouble(), _clock).ConfigureAwait(false);
+        return outcome is Committed or Canceled ? outcome is Committed : throw ApiException.From(outcome);
     }
 }

@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 
 // The deletion of a table. Each step is idempotent, and any node can take the next one.
 //
-//   active --DeleteTable--> deleting --no cache has it--> history archived --> id listed for purging --> definition removed
+//   active --DeleteTable--> deleting --no cache has it--> id listed for purging --> definition removed
 internal sealed partial class Catalog
 {
     // The ids of the tables whose deletion is being completed in the background.
@@ -51,10 +51,10 @@ internal sealed partial class Catalog
         while (await ReadEntry(key).ConfigureAwait(false) is { Table.IsDeleting: true } entry
             && entry.Table.Id == table.Id)
         {
-            // The definition goes last, so that a crash between the writes cannot leave the items behind.
-            await ArchiveIfNeeded(entry.Table).ConfigureAwait(false);
+            // The id is listed first, so that a crash between the two writes cannot leave the items behind.
             await ListForPurging(table.Id).ConfigureAwait(false);
-            if (await TryWrite(key, entry.Found, null).ConfigureAwait(false)) return;
+            var removal = entry.Table.History is null ? TryWrite(key, entry.Found, null) : TryMoveToArchive(entry);
+            if (await removal.ConfigureAwait(false)) return;
         }
     }
 

@@ -18,7 +18,7 @@ internal static class TableOperations
     public static async Task DescribeTable(ApiCall call)
     {
         var table = await call.Catalog.Describe(ReadName(call.Request)).ConfigureAwait(false);
-        table = await TryRenewHistory(call, table).ConfigureAwait(false);
+        table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics).Write("Table");
     }
@@ -47,8 +47,8 @@ internal static class TableOperations
         var table = request.Stream is { } stream
             && await call.Catalog.Describe(request.TableName).ConfigureAwait(false) is var read
             && (stream.IsEnabled || read.History?.EnabledStream() is not null)
-                ? await call.Service.Histories.Change(read, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends))
-                    .ConfigureAwait(false)
+                ? await call.Service.Histories.Change(
+                    read, drains: true, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends)).ConfigureAwait(false)
                 : await call.Catalog.Update(request.TableName, Apply).ConfigureAwait(false);
         if (request.ChangesIndexes || request.Stream is not null)
         {
@@ -89,19 +89,6 @@ internal static class TableOperations
         }
 
         return tables;
-    }
-
-    // The log is in other partitions, whose failure must not hide the table's definition.
-    private static async Task<TableDefinition> TryRenewHistory(ApiCall call, TableDefinition table)
-    {
-        try
-        {
-            return await call.Service.Histories.Renew(table).ConfigureAwait(false);
-        }
-        catch (ApiException)
-        {
-            return table;
-        }
     }
 
     // A cluster that has just started may still be agreeing on its protocol level.

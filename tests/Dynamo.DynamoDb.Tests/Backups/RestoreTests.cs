@@ -101,7 +101,7 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
         var first = (await Catalog.Describe(restored)).Id;
         await Client.Put(table, "c", "1");
         using var death = new CancellationTokenSource();
-        Node.Before(static request => request is LogExtentRequest, death.CancelAsync);
+        Node.Before(static request => request is LogExtentRequest { Drains: true }, death.CancelAsync);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Fill(restored, death.Token));
 
         await Fill(restored);
@@ -127,12 +127,60 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
     }
 
     [Fact]
-    public async Task A_restore_whose_history_was_replaced_is_abandoned_instead_of_published()
+    public async Task A_time_that_is_still_ahead_keeps_no_write_that_the_scan_may_have_missed()
+    {
+        var table = await RecoverableTable();
+        var restored = await Restore(table, $"'RestoreDateTime':{await LatestTime(table)}");
+        await Catalog.TryChange(await Catalog.Describe(restored), static current =>
+            current with { Filling = current.Filling! with { RestoredTo = current.Filling.RestoredTo.AddHours(1) } });
+        Node.Before(static request => request is ScanRequest, () => Client.Put(table, "a", "2"));
+
+        await Fill(restored);
+
+        Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
+    }
+
+    [Fact]
+    public async Task A_node_that_resumes_a_deletion_does_not_bring_back_a_deleted_backup()
+    {
+        var table = await RecoverableTable();
+        Node.Before(static request => request is CommitRequest, async () =>
+        {
+            await Client.CreateTable(viewType: null, table);
+            await Client.Call("DeleteBackup", $"'BackupArn':'{(await Catalog.ListArchive(table)).Single().BackupArn}'");
+            await Maintain(table, streamRetention: TimeSpan.FromSeconds(-1));
+        });
+
+        await Client.Call("DeleteTable", $"'TableName':'{table}'");
+
+        Assert.NotNull(await Catalog.Read(table));
+        Assert.Empty(await Catalog.ListArchive(table));
+    }
+
+    [Fact]
+    public async Task Recovery_is_enabled_and_reported_while_the_log_cannot_be_drained()
+    {
+        var (table, _) = await Client.CreateTable();
+        Node.Once(static request => request is LogExtentRequest { Drains: true }, static _ => Task.FromResult(InterceptedNode.Unknown));
+
+        var enabled = await SetRecovery(table, "true");
+
+        Assert.Equal("ENABLED", enabled.Text("PointInTimeRecoveryStatus"));
+        Assert.Null(enabled.At("LatestRestorableDateTime"));
+    }
+
+    [Fact]
+    public async Task A_restore_is_abandoned_instead_of_published_after_an_accepted_loss()
     {
         var table = await RecoverableTable();
         var restored = await Restore(table, "'UseLatestRestorableTime':true");
-        await Client.Put(table, "a", "2");
-        await Outdate(table);
+        Node.Before(static request => request is ScanRequest, () =>
+        {
+            Node.Once(
+                static request => request is LogExtentRequest { Drains: false },
+                static async execute => (LogExtent)await execute() with { Generation = 7 });
+            return Task.CompletedTask;
+        });
 
         await Assert.ThrowsAsync<CopyImpossibleException>(() => Fill(restored));
 

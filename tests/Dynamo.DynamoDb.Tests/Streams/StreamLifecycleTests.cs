@@ -76,6 +76,26 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
             await Client.Fail("GetShardIterator", StreamClient.IteratorRequest(arn, shard, "AT_SEQUENCE_NUMBER", sequence)));
         await Client.Put(table, "a", "2");
         Assert.Equal(["MODIFY a 1 2"], await Client.Changes(arn));
+
+        // A consumer that had read everything has missed nothing.
+        var resumed = await Client.ReadOn(await Client.Iterator(arn, shard, "AFTER_SEQUENCE_NUMBER", sequence));
+        Assert.Equal(["MODIFY a 1 2"], resumed.Records.Select(StreamClient.Show));
+    }
+
+    [Fact]
+    public async Task A_consumer_that_has_read_past_the_end_of_a_disabled_stream_finds_it_ended()
+    {
+        var (table, arn) = await Client.CreateTable();
+        var (shard, sequence) = ("", "");
+        Node.Before(static request => request is Core.ConsistentWriteRequest, async () =>
+        {
+            await Client.Put(table, "a", "1");
+            (shard, sequence) = (await Client.BusyShard(arn), (await Client.Records(arn))[0].Text("dynamodb.SequenceNumber"));
+        });
+
+        await Client.SetStream(table, null);
+
+        Assert.Null((await Client.ReadOn(await Client.Iterator(arn, shard, "AFTER_SEQUENCE_NUMBER", sequence))).Next);
     }
 
     [Fact]
