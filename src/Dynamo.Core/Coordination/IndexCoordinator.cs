@@ -37,7 +37,6 @@ internal sealed class IndexCoordinator
     private ImmutableArray<ImmutableArray<NodeId>> _owners = [];
     private Instant _nextSurvey = Instant.Never;
     private Outcome? _planError;
-    private ulong _queryCount;
     private int _bytes;
     private bool _isPlanned, _isExhausted;
 
@@ -52,6 +51,9 @@ internal sealed class IndexCoordinator
 
     /// <summary>The page or the error, or null while the query is in flight.</summary>
     public Outcome? Outcome { get; private set; }
+
+    /// <summary>The number of subqueries so far. Pages that share a request id must continue the count.</summary>
+    public ulong QueryCount { get; set; }
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline
@@ -162,7 +164,7 @@ internal sealed class IndexCoordinator
 
     private ListPlan NewPlan() => new(_view, _request.Range.Bucket) { QueriesAllVoters = _request.ReturnsCandidates };
 
-    private RequestId NextId() => ListCoordinator.SubqueryIdOf(_id, ++_queryCount);
+    private RequestId NextId() => ListCoordinator.SubqueryIdOf(_id, ++QueryCount);
 
     private void Ask(NodeId node, Message message, Instant now, Effects effects)
     {

@@ -85,7 +85,7 @@ public static partial class RecordCodec
         Write(to, capture.Log);
         to.Bool(capture.IsExpiry);
         to.Count(capture.Steps.Length);
-        foreach (var step in capture.Steps) WriteImage(to, step, implied: null);
+        foreach (var step in capture.Steps) WriteImage(to, CapturedChange.ImageOf(step), implied: null);
         WriteImage(to, capture.Note, implied: null);
     }
 

@@ -58,7 +58,8 @@ public static class IndexRows
             {
                 foreach (var (key, isDeleted) in page)
                 {
-                    if (isDeleted) continue;
+                    // A tombstone has the term of a change log while it has pending changes or a captured intent.
+                    if (isDeleted && range.Field != LogId.Field) continue;
                     var read = store.ReadOutline(partition, key);
                     if (read.Status == StoreReadStatus.Corrupt)
                         throw new StoreFailedException($"{key} is corrupt, so its index terms are unknown.");

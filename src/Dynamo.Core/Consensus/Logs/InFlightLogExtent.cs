@@ -14,6 +14,7 @@ internal sealed class InFlightLogExtent(CoordinatingNode node, RequestOrigin ori
 
     private readonly IndexRange _range = new(request.Bucket, LogId.Field, request.Log.Term(), request.Log.Term());
     private InFlightFind? _find;
+    private ulong _queryCount;
 
     /// <summary>Whether the drain has no client, and so only announces the changes that it finds.</summary>
     public bool IsBackground { get; init; }
@@ -52,7 +53,7 @@ internal sealed class InFlightLogExtent(CoordinatingNode node, RequestOrigin ori
     private void Find(IndexPlace? after)
     {
         var find = new FindRequest(_range with { After = after }, PageSize) { ReturnsCandidates = true };
-        _find = new InFlightFind(Node, Origin, find);
+        _find = new InFlightFind(Node, Origin, find) { QueryCount = _queryCount };
         _find.SetDeadline(Now, RequestDeadline - Now);
         _find.Start(Now, Effects);
         CheckFind();
@@ -61,6 +62,7 @@ internal sealed class InFlightLogExtent(CoordinatingNode node, RequestOrigin ori
     private void CheckFind()
     {
         if (_find?.Advance(Now, Effects) is not { } outcome) return;
+        _queryCount = _find.QueryCount;
         _find = null;
         if (outcome is not Matches matches)
         {

@@ -90,8 +90,17 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         // Later changes wait for their own announcement, which keeps the shard close to the order of the writes.
         var published = _head.IsDeleted ? key.Changes.Version : _published.GetValueOrDefault(key.Key);
         var unpublished = changes.RemoveAll(change => change.Version <= published || change.Version > key.Changes.Version);
-        if (!unpublished.IsEmpty) _read.Add((key, unpublished));
-        else if (changes is [var first, ..] && first.Version <= published) Clear(key.Key, published, key.From);
+        if (!unpublished.IsEmpty)
+        {
+            _read.Add((key, unpublished));
+        }
+        else if (changes is [var first, ..] && first.Version <= published)
+        {
+            // Accepting a loss can undo a clear.
+            publisher.ForgetClear(key.Key);
+            Clear(key.Key, published, key.From);
+        }
+
         AppendIfReady();
     }
 

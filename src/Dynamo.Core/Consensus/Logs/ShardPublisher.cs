@@ -86,6 +86,12 @@ internal sealed class ShardPublisher(LogShard shard)
         else _clears.Remove(key);
     }
 
+    /// <summary>Forgets a key's clear if it has finished.</summary>
+    public void ForgetClear(Key key)
+    {
+        if (_clears.GetValueOrDefault(key).IsDone) _clears.Remove(key);
+    }
+
     /// <summary>Forgets the finished clears of the keys that a head no longer lists.</summary>
     public void ForgetClears(Dictionary<Key, long> listed)
     {

@@ -9,7 +9,8 @@ internal static class TransactionChecks
         GetRequest get => RejectKey(get.Key),
         ConsistentWriteRequest write => RejectKey(write.Key) ?? RejectCapture(write),
         LogRequest log => log.Validate(),
-        CommitRequest commit => commit.Validate() ?? RejectLargeValue(commit, settings.MaxValueBytes),
+        CommitRequest commit => commit.Validate() ?? RejectLargeValue(commit, settings.MaxValueBytes)
+            ?? RejectCapture(commit),
         ReadTogetherRequest read => read.Validate(),
         RangeReadRequest range => range.Validate(),
         _ => null,
@@ -43,11 +44,25 @@ internal static class TransactionChecks
         request is LogRequest or ConsistentWriteRequest { Capture: not null }
         || (request is CommitRequest commit && commit.Actions.Any(static action => action.Log is not null));
 
-    private static Outcome? RejectCapture(ConsistentWriteRequest write) => write.Capture is not { } capture ? null
-        : !write.Key.IsSorted || write.Options.Ttl is not null
+    private static Outcome? RejectCapture(ConsistentWriteRequest write) =>
+        write.Capture is { } capture ? RejectCapture(write.Key, write.Value, write.Options.Ttl, capture) : null;
+
+    private static Outcome? RejectCapture(CommitRequest commit)
+    {
+        foreach (var action in commit.Actions)
+            if (action.Log is { } log && RejectCapture(action.Key, action.Value, action.Ttl, new Capture(log)) is { } error)
+                return error;
+        return null;
+    }
+
+    private static Outcome? RejectCapture(Key key, Value? value, TimeSpan? ttl, Capture capture) =>
+        !key.IsSorted || ttl is not null
             ? new BadRequest("Only a sorted key without a time to live can be recorded in a change log.")
-        : capture.Steps.Length > Capture.MaxSteps || capture.Bytes + write.Value?.Body.Length > Capture.MaxBytes
-            ? new TooLarge($"A write that is recorded in a change log has at most {Capture.MaxBytes} bytes.")
+        : capture.Log.Shards is < 1 or > LogId.MaxShards
+            ? new BadRequest($"A change log has 1 to {LogId.MaxShards} shards.")
+        : capture.Steps.Length > Capture.MaxSteps || capture.Bytes + (value?.Body.Length ?? 0) > Capture.MaxBytes
+            ? new TooLarge($"A write that is recorded in a change log has at most {Capture.MaxSteps} steps "
+                + $"and {Capture.MaxBytes} bytes.")
         : null;
 
     private static BadRequest? RejectKey(Key key) => key.ValidateSorted() is { } error ? new BadRequest(error.Message) : null;

@@ -100,6 +100,9 @@ internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, 
     private Instant _pollDeadline = Instant.Never;
     private Matches? _polled;
 
+    /// <inheritdoc cref="IndexCoordinator.QueryCount"/>
+    public ulong QueryCount { get => _search?.QueryCount ?? field; init; }
+
     protected override Instant NextDeadline => _search?.Deadline ?? _pollDeadline;
 
     public override void Start(Instant now, Effects effects)
@@ -133,7 +136,10 @@ internal sealed class InFlightFind(CoordinatingNode node, RequestOrigin origin, 
 
     private void Search(Instant now, Effects effects)
     {
-        _search = new IndexCoordinator(Origin.Id, request, Node.View!, Node.Settings.ReplicaTimeout, RequestDeadline);
+        _search = new IndexCoordinator(Origin.Id, request, Node.View!, Node.Settings.ReplicaTimeout, RequestDeadline)
+        {
+            QueryCount = QueryCount,
+        };
         _search.Start(now, effects);
     }
 }

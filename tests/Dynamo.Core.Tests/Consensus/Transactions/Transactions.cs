@@ -76,7 +76,8 @@ internal static class Transactions
 
     /// <summary>Returns whether no running node has an intent, or a transaction record that would stay for good.</summary>
     public static bool IsClean(this ConsistentCluster c) => c.Rows().TrueForAll(static row => row.Record.Intent is null
-        && !(SortedBucket.IsReserved(row.Key.Bucket) && row.Record.Siblings is [{ IsTombstone: false, ExpiresAt: 0 }]));
+        && !(SortedBucket.IsReserved(row.Key.Bucket) && !LogShard.Owns(row.Key)
+            && row.Record.Siblings is [{ IsTombstone: false, ExpiresAt: 0 }]));
 
     public static void AssertCleanWithin(this ConsistentCluster c, int seconds)
     {
