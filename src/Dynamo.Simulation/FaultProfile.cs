@@ -113,6 +113,9 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
     /// <summary>The profile in which clients run transactions and range reads on consistent keys.</summary>
     internal const string Transactions = "transactions";
 
+    /// <summary>The profile in which clients write to a change log, read it, and restore from it.</summary>
+    internal const string Streams = "streams";
+
     /// <summary>Every profile, in the order in which they are worth trying.</summary>
     public static readonly ImmutableArray<FaultProfile> All =
     [
@@ -149,6 +152,7 @@ public sealed record FaultProfile(string Name, string Sentence, Trouble Troubles
         new(Linked, "two linked clusters accept writes to the same keys, under the faults of another profile", Trouble.None),
         new(Consistent, "consistent keys stay linearizable under a random mix of all faults except false syncs", Trouble.None),
         new(Transactions, "transactions stay strictly serializable under those faults, while their coordinators fail", Trouble.None),
+        new(Streams, "a change log has every committed change exactly once under those faults", Trouble.None),
         new(TruncatePaper, "puts truncate vector clocks as in the paper; resurrected values are counted",
             Trouble.Loss | Trouble.Partition | Trouble.Crash | Trouble.Wipe),
         new(JepsenSet, "one set grows while {n1,n2} is partitioned from {n3,n4,n5}, with siblings and with last-write-wins",

@@ -143,6 +143,7 @@ public sealed record SimulationEnvironment
         if (profile.Name == FaultProfile.Watch) return WatchWorkload.Generate(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Consistent) return ConsistentEnvironment.Generate(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Transactions) return TransactionRun.Generate(seed, profile, nodes, operations);
+        if (profile.Name == FaultProfile.Streams) return StreamRun.Generate(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Indexes) return GenerateIndexes(seed, profile, nodes, operations);
         if (profile.Name == FaultProfile.Data) return GenerateData(seed, profile, nodes, operations);
         if (profile.Name is FaultProfile.Stall or FaultProfile.Presence or FaultProfile.ReplaceLiving) return GenerateBlackBox(seed, profile, nodes, operations);

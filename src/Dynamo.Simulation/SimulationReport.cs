@@ -67,6 +67,9 @@ public sealed record SimulationReport
     /// <summary>The coverage of a run of <c>transactions</c>; null elsewhere.</summary>
     internal TransactionCoverage? Transactions { get; init; }
 
+    /// <summary>The clients' observations in a run of <c>streams</c>; null elsewhere.</summary>
+    internal StreamHistory? Streams { get; init; }
+
     /// <summary>0 for no findings, 127 for a crash, 128 for a liveness violation, 129 for a safety violation.</summary>
     public int ExitCode => Crash is not null ? Crashed
         : NotLive is not null ? NotAlive

@@ -34,6 +34,7 @@ internal static class TraceFormatter
         ForwardReply m => $"{m.Id}: {m.Outcome.Sentence}",
         ConsistentCall m => $"execute {m.Operation.Kind} of {m.Key}{Of(m.Operation.Intent)} {m.Id}",
         ConsistentReply m => $"{m.Id}: {m.Status}{(m.Record.IsEmpty ? "" : $" {Of(m.Record)}")}",
+        PublishChanges m => $"publish the changes of {m.Key} up to {new Ballot(m.Version)}",
         RangeCheck m => $"compare a range of {m.Count} rows in epoch {m.Epoch} {m.Id}",
         RangeCheckReply m => $"{m.Id}: {m.Result}, {m.Rows.Length} rows",
         PaxosPrepare m => $"prepare {m.Key} at {m.Ballot} {m.Id}",
@@ -78,7 +79,8 @@ internal static class TraceFormatter
 
     public static string Of(Record record) => record.Rows is { } rows
         ? $"{rows.Items.Length} rows: {List(rows.Items.Select(static row => $"{NameOf(row.Path)} {Of(row.Record)}"))}"
-        : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}{Of(record.Intent)}";
+        : $"[{string.Join("; ", record.Siblings.Select(Of))}] {record.Clock}{Of(record.Intent)}"
+            + (record.Changes.IsEmpty ? "" : $", {record.Changes.Length} pending changes");
 
     private static string Of(Intent? intent) => intent is null ? ""
         : $", intent {new Ballot(intent.Id)} of attempt {intent.Attempt:x16}{(intent.RecordKey is { } key ? $" in {key}" : "")}";

@@ -9,6 +9,7 @@ public class SeedBatchTests
     [InlineData("swarm", 8, 300_000, 0)]
     [InlineData("swarm", 8, 0, 80)]
     [InlineData(FaultProfile.Churn, 30, 0, 0)]
+    [InlineData(FaultProfile.Streams, 30, 0, 0)]
     public void A_batch_is_clean(string profile, ulong seeds, int longValues, int roundTrip)
     {
         var batch = new SimulationBatch(1);

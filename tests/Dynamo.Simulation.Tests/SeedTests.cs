@@ -28,7 +28,7 @@ public class SeedTests
         var divisor = profile switch
         {
             FaultProfile.Consistent => 4,
-            FaultProfile.Transactions => 6,
+            FaultProfile.Transactions or FaultProfile.Streams => 6,
             _ => 2,
         };
         Assert.True(

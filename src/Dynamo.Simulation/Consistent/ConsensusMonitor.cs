@@ -20,8 +20,11 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     public bool AreSettled => simulator.HasOneRing && Partitions.All(IsSettled)
         && !StoredRows.Any(static row => ReferenceEquals(row.Stored, StoreImage.CorruptRow));
 
-    /// <summary>A description of each row on any disk.</summary>
-    public IEnumerable<string> Rows => StoredRows.Select(static row => $"{row.Key} on {row.Node}");
+    /// <summary>A description of each row on any disk, except the permanent one that an accepted loss leaves.</summary>
+    public IEnumerable<string> Rows =>
+        from row in StoredRows
+        where !row.Key.Equals(LogShard.GenerationKey(ConsistentWorkload.BucketType))
+        select $"{row.Key} on {row.Node}";
 
     private IEnumerable<PartitionId> Partitions =>
         Enumerable.Range(0, simulator.Environment.Partitions).Select(static index => new PartitionId(index));

@@ -29,12 +29,14 @@ internal sealed class ConsistentCluster
     private SimulationEnvironment Environment => _simulator.Environment;
 
     /// <summary>Starts the nodes, creates the type, and starts the faults. Returns the liveness violation, or null.</summary>
-    public string? Start()
+    /// <param name="prepare">A step to run before the faults, which returns the same, or null.</param>
+    public string? Start(Func<string?>? prepare = null)
     {
         _simulator.StartAll();
         _simulator.Run(Second);
         if (_simulator.Growth.Run(_simulator) is { } stuck) return stuck;
         if (!CreateType()) return $"The bucket type is not ready after {LivenessLimit / Second} s: {Groups.Describe()}.";
+        if (prepare?.Invoke() is { } unprepared) return unprepared;
         _faults.Start();
         Rollback.Start();
         SlowCopies.Start(_simulator);

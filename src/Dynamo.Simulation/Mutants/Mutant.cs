@@ -55,6 +55,9 @@ internal abstract class Mutant
     /// <summary>Alters a client's request.</summary>
     public virtual ClientRequest OnRequest(ClientRequest request) => request;
 
+    /// <summary>Alters a log entry before a restore examines it.</summary>
+    public virtual LogEntry OnRestore(LogEntry entry) => entry;
+
     /// <summary>Returns whether to execute a request twice.</summary>
     public virtual bool Repeats(ClientRequest request) => false;
 

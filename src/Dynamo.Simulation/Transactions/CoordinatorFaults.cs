@@ -76,7 +76,8 @@ internal sealed class CoordinatorFaults(Simulator simulator)
 
             if (from != to) _delay = DelayOf(from, call, isResponse: false);
         }
-        else if (message is ConsistentReply reply && _steps.CallOf(to, reply) is var answered)
+        else if (message is ConsistentReply reply && _steps.Expects(to, reply)
+            && _steps.CallOf(to, reply) is var answered)
         {
             if (_target is (var step, not Timing.KillInFlight) && reply.Status == CallStatus.Done && _steps.StepOf(to, answered) == step)
                 Strike(simulator.NodeOf(to));

@@ -22,14 +22,19 @@ internal sealed class TransactionSteps
     private readonly HashSet<(NodeId Coordinator, RequestId Id)> _commits = [];
 
     /// <summary>Returns whether a row is a transaction record that still lists intents or has no TTL.</summary>
-    public static bool IsUnfinished(Key key, Record row) => SortedBucket.IsReserved(key.Bucket)
+    public static bool IsUnfinished(Key key, Record row) => SortedBucket.IsReserved(key.Bucket) && !LogShard.Owns(key)
         && TransactionRecord.Of(row) is { } record && (!record.Unresolved.IsEmpty || row.Siblings[0].ExpiresAt == 0);
 
     public void OnCall(NodeId coordinator, ConsistentCall call)
     {
         _calls[(coordinator, call.Id, call.Ticket.Sequence)] = call;
+        if (SortedBucket.IsReserved(call.Key.Bucket) && LogShard.Owns(call.Key)) return;
         if (StepOf(call.Operation) is TransactionStep.Open or TransactionStep.Lock) _commits.Add((coordinator, call.Id));
     }
+
+    /// <summary>Returns whether the call that a response belongs to was seen.</summary>
+    public bool Expects(NodeId coordinator, ConsistentReply reply) =>
+        _calls.ContainsKey((coordinator, reply.Id, reply.Sequence));
 
     /// <summary>Returns the call that a response belongs to.</summary>
     public ConsistentCall CallOf(NodeId coordinator, ConsistentReply reply) => _calls[(coordinator, reply.Id, reply.Sequence)];

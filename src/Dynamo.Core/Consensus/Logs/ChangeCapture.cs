@@ -40,12 +40,15 @@ internal static class ChangeCapture
         return pending;
     }
 
-    /// <summary>Adds the change of a committed intent, even if it writes nothing: a restore needs what it has read.</summary>
+    /// <summary>
+    /// Adds the change of a committed intent, even if it writes nothing: a restore needs what it has read.
+    /// </summary>
     public static ImmutableArray<CapturedChange> Add(
         this ImmutableArray<CapturedChange> pending, Intent intent, Value? old, Instant now)
     {
         if (intent.Capture is not { } capture) return pending;
-        var change = intent.Next is { } next && ImmutableArray<CapturedChange>.Empty.Add(capture, old, next) is [var only]
+        var change = intent.Next is { } next
+            && ImmutableArray<CapturedChange>.Empty.Add(capture, old, next) is [var only]
             ? only
             : new CapturedChange(capture.Log, Intent.VersionOf(intent.Id), now.Microseconds, null, null);
         return pending.Add(change with { Attempt = intent.Attempt });

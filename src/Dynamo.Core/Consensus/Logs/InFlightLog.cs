@@ -18,7 +18,9 @@ internal abstract class InFlightLog(CoordinatingNode node, RequestOrigin origin,
         if (Result is null) then(result.Record);
     });
 
-    /// <summary>Starts parallel steps, and continues once each has called its action. A failed one never does.</summary>
+    /// <summary>
+    /// Starts parallel steps, and continues once each has called its action. A failed one never does.
+    /// </summary>
     protected static void ForEach(int count, Action<int, Action> start, Action then) =>
         ParallelSteps.Run(count, (i, done) => start(i, () => done(null)), _ => then());
 
@@ -39,7 +41,8 @@ internal abstract class InFlightLog(CoordinatingNode node, RequestOrigin origin,
             done();
         }), () => ReadGeneration(generation => Result = new LogExtent(
             [.. heads.Select(static head => head.Start)], [.. heads.Select(static head => head.End)], generation,
-            Node.View!.Clock.IsTrusted ? Now.Microseconds : 0, heads.All(static head => head.Purged >= head.Start.Page))));
+            Node.View!.Clock.IsTrusted ? Now.Microseconds : 0,
+            heads.All(static head => head.Purged >= head.Start.Page))));
     }
 }
 
@@ -76,7 +79,8 @@ internal sealed class InFlightLogRead(CoordinatingNode node, RequestOrigin origi
             var room = (LogPage.MaxBytes - _bytes) / Math.Max(1, bodies.Max(static body => body.Length));
 
             // A page that was trimmed meanwhile can have been recreated with other changes, so the head is read again.
-            if (_pages.Count < before + bodies.Length || _pages.Count == total || room < 1) ReadHead(request.Shard, Respond);
+            if (_pages.Count < before + bodies.Length || _pages.Count == total || room < 1)
+                ReadHead(request.Shard, Respond);
             else ReadPages((int)Math.Min(room, Math.Min(4 * count, MaxParallelReads)), total);
         });
     }

@@ -108,7 +108,8 @@ internal sealed class InFlightLogExtent(CoordinatingNode node, RequestOrigin ori
         {
             List<(Key, long)> rest = [];
             ForEach(pending.Count,
-                (i, done) => Read(pending[i].Key, record => Announce(pending[i].Key, record, pending[i].Version, rest, done)),
+                (i, done) =>
+                    Read(pending[i].Key, record => Announce(pending[i].Key, record, pending[i].Version, rest, done)),
                 () => Await(rest, TimeSpan.FromTicks(Math.Min(2 * wait.Ticks, MaxWait.Ticks)), page));
         });
         else if (!page.Last) Find(page.Places[^1]);

@@ -89,7 +89,8 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
 
         // Later changes wait for their own announcement, which keeps the shard close to the order of the writes.
         var published = _head.IsDeleted ? key.Changes.Version : _published.GetValueOrDefault(key.Key);
-        var unpublished = changes.RemoveAll(change => change.Version <= published || change.Version > key.Changes.Version);
+        var unpublished =
+            changes.RemoveAll(change => change.Version <= published || change.Version > key.Changes.Version);
         if (!unpublished.IsEmpty)
         {
             _read.Add((key, unpublished));
@@ -126,13 +127,15 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         foreach (var (key, changes) in _read)
         {
             var size = changes.Sum(static change => change.Bytes);
-            if (entries.Count > 0 && (entries.Count + changes.Length > LogPage.MaxEntries || bytes + size > LogPage.MaxBytes))
+            if (entries.Count > 0
+                && (entries.Count + changes.Length > LogPage.MaxEntries || bytes + size > LogPage.MaxBytes))
                 continue;
             bytes += size;
 
             // Clocks differ, so a key's times are made monotonic before the stable sort.
             var (name, time) = (key.Key.Name.ToArray(), 0L);
-            foreach (var change in changes) entries.Add((time = Math.Max(time, change.Time), new LogEntry(name, change)));
+            foreach (var change in changes)
+                entries.Add((time = Math.Max(time, change.Time), new LogEntry(name, change)));
         }
 
         return new LogPage(

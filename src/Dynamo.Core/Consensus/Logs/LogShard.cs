@@ -24,7 +24,9 @@ internal readonly record struct LogShard(string Bucket, LogId Log, int Index)
 
     public Key PageKey(long number) => Reserved(TypedBucket.TypeOf(Bucket), $"{Name}.{number}");
 
-    /// <summary>Returns the node that should publish the shard: the first owner of its head that is available.</summary>
+    /// <summary>
+    /// Returns the node that should publish the shard: the first owner of its head that is available.
+    /// </summary>
     public NodeId PublisherIn(ClusterView view, Func<NodeId, bool> isAvoided)
     {
         var head = HeadKey();
@@ -40,11 +42,13 @@ internal readonly record struct LogShard(string Bucket, LogId Log, int Index)
         Key.Bound(SortedBucket.ReservedOf(type), Encoding.ASCII.GetBytes(name + "/"));
 }
 
-/// <summary>The register that defines a shard. A page counts only while it lies between the start and the end.</summary>
+/// <summary>
+/// The register that defines a shard. A page counts only while it lies between the start and the end.
+/// </summary>
 /// <param name="Start">The boundary before the first retained page.</param>
 /// <param name="End">The boundary after the last page.</param>
 /// <param name="Purged">The number of the first page that may not have been deleted.</param>
-/// <param name="IsDeleted">Whether the log has been deleted, so that its changes are cleared without publishing.</param>
+/// <param name="IsDeleted">Whether the log is deleted, so that its changes are cleared without publishing.</param>
 /// <param name="Uncleared">The latest published version of each key whose record may still have that change.</param>
 internal sealed record LogHead(
     LogOffset Start, LogOffset End, long Purged, bool IsDeleted, ImmutableArray<(Key Key, long Version)> Uncleared)
@@ -63,7 +67,8 @@ internal sealed record LogHead(
         var (start, end) = (new LogOffset(from.Signed(), from.Signed()), new LogOffset(from.Signed(), from.Signed()));
         var (purged, isDeleted) = (from.Signed(), from.Bool());
         var uncleared = ImmutableArray.CreateBuilder<(Key, long)>();
-        while (from is { Remaining: > 0, Failed: false } && Key.TryIn(shard.Bucket, from.Bytes(Key.MaxNameBytes), out var key))
+        while (from is { Remaining: > 0, Failed: false }
+            && Key.TryIn(shard.Bucket, from.Bytes(Key.MaxNameBytes), out var key))
             uncleared.Add((key, from.Signed()));
         from.End();
         Invariant.Holds(format == Format && !from.Failed, "The head of a shard is well-formed.");
@@ -73,7 +78,9 @@ internal sealed record LogHead(
         };
     }
 
-    /// <summary>Returns the compare-and-set that stores this head, if the one it was derived from is unchanged.</summary>
+    /// <summary>
+    /// Returns the compare-and-set that stores this head, if the one it was derived from is unchanged.
+    /// </summary>
     public ConsistentOperation Swap()
     {
         var to = new WireWriter();

@@ -1,6 +1,8 @@
 namespace Dynamo.Core;
 
-/// <summary>A coordinator's background work on change logs, which has no client and bypasses admission control.</summary>
+/// <summary>
+/// A coordinator's background work on change logs, which has no client and bypasses admission control.
+/// </summary>
 internal sealed class Publishers(CoordinatingNode node)
 {
     private const int MaxRemembered = 16_384;
@@ -9,7 +11,9 @@ internal sealed class Publishers(CoordinatingNode node)
     private readonly Dictionary<(string Bucket, LogId Log), Instant> _drainedAt = [];
     private readonly Queue<Func<RequestOrigin, InFlightCalls?>> _due = [];
 
-    /// <summary>Queues a key. Returns the shard's request in flight, whose deadline may have changed, or null.</summary>
+    /// <summary>
+    /// Queues a key. Returns the shard's request in flight, whose deadline may have changed, or null.
+    /// </summary>
     public InFlightPublish? OnAnnounced(NodeId from, PublishChanges changes)
     {
         var shard = LogShard.Of(changes.Key, changes.Log);

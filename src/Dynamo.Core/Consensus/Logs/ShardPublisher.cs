@@ -31,7 +31,8 @@ internal sealed class ShardPublisher(LogShard shard)
     public bool IsIdle => Current is null && _queued.Count == 0 && _clearsInFlight == 0;
 
     /// <summary>The time at which the next page may begin.</summary>
-    public Instant ReadyAt => _isUrgent || _queued.Count >= MaxKeysPerPage || _retryAt > _nextPageAt ? _retryAt : _nextPageAt;
+    public Instant ReadyAt =>
+        _isUrgent || _queued.Count >= MaxKeysPerPage || _retryAt > _nextPageAt ? _retryAt : _nextPageAt;
 
     /// <summary>Queues a key. One that does not fit is announced again by its voters.</summary>
     public void Enqueue(Announced key)

@@ -41,7 +41,9 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }
 
-    /// <summary>Reports the gauges soon, because the table that this one replaces may have left them above zero.</summary>
+    /// <summary>
+    /// Reports the gauges soon, because the table that this one replaces may have left them above zero.
+    /// </summary>
     public void Replace(UnpublishedRows previous)
     {
         if (previous._hasReported) WakeBy(Node.Now);

@@ -50,8 +50,11 @@ internal static class TransactionChecks
     private static Outcome? RejectCapture(CommitRequest commit)
     {
         foreach (var action in commit.Actions)
-            if (action.Log is { } log && RejectCapture(action.Key, action.Value, action.Ttl, new Capture(log)) is { } error)
-                return error;
+        {
+            if (action.Log is not { } log) continue;
+            if (RejectCapture(action.Key, action.Value, action.Ttl, new Capture(log)) is { } error) return error;
+        }
+
         return null;
     }
 

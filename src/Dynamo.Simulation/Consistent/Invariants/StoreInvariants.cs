@@ -124,7 +124,7 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     {
         if (store.Active(partition) is not { } state) return;
         _chosen.OnReaped(key, row.Accepted);
-        if (row.HasContent) violate(node, $"reaped {key}, which has a value or an intent");
+        if (row.HasContent) violate(node, $"reaped {key}, which has a value, an intent or pending changes");
         if (state.Floor < row.Promised) violate(node, $"reaped {key} without raising its floor to {row.Promised}");
         foreach (var voter in state.Report.Configuration.Nodes)
         {

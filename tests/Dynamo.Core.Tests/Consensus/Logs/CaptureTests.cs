@@ -119,7 +119,10 @@ public class CaptureTests
     [Fact]
     public void An_adopted_write_that_fills_its_key_is_applied_once()
     {
-        var capture = new Capture(_log.Log) { Steps = [.. Enumerable.Range(0, Capture.MaxSteps).Select(static i => ValueOf($"{i}"))] };
+        var capture = new Capture(_log.Log)
+        {
+            Steps = [.. Enumerable.Range(0, Capture.MaxSteps).Select(static i => ValueOf($"{i}"))],
+        };
         var isAccepted = false;
         _log.Drop((from, message) => message is PublishChanges
             || ((isAccepted |= message is PaxosAccept) && message is PaxosReply && from != _c.Node(0)));
@@ -159,7 +162,8 @@ public class CaptureTests
         _c.Expect<BadRequest>(_log.Write(ConsistentCluster.Key, "unsorted"));
         _c.Expect<BadRequest>(_log.Write(X, "1") with { Options = new PutOptions { Ttl = TimeSpan.FromHours(1) } });
         _c.Expect<TooLarge>(_log.Write(X, "1") with { Capture = steps });
-        _c.Expect<TooLarge>(_log.Write(X, null) with { Capture = steps with { Steps = [ValueOf(new('x', Capture.MaxBytes + 1))] } });
+        _c.Expect<TooLarge>(
+            _log.Write(X, null) with { Capture = steps with { Steps = [ValueOf(new('x', Capture.MaxBytes + 1))] } });
         _c.Expect<BadRequest>(new ReadLogRequest(Bucket, _log.Log, Shard: 1, Page: 0));
         _c.Expect<BadRequest>(new TrimLogRequest(Bucket, _log.Log, [default, default]));
         _c.Expect<BadRequest>(new LogExtentRequest(Bucket, new LogId(7, Shards: 0), Drains: false));

@@ -16,7 +16,8 @@ public class ChangeEncodingTests
             Assert.Equal(record, RecordCodec.OfBytes(bytes));
             Assert.NotEqual(record.With(record.Intent, []), decoded);
             Assert.Equal(RecordCodec.DigestOf(record.VersionsOnly()), RecordCodec.DigestOf(decoded));
-            for (var length = 0; length < bytes.Length; length++) Assert.False(RecordCodec.TryRead(bytes[..length], out _));
+            for (var length = 0; length < bytes.Length; length++)
+                Assert.False(RecordCodec.TryRead(bytes[..length], out _));
         }
     }
 
@@ -26,9 +27,11 @@ public class ChangeEncodingTests
         foreach (var record in Records())
         {
             var outline = RecordCodec.OutlineOf(record);
-            var logs = record.Changes.Select(static change => change.Log).Append(record.Intent?.Capture?.Log ?? record.Changes[0].Log);
+            var logs = record.Changes.Select(static change => change.Log)
+                .Append(record.Intent?.Capture?.Log ?? record.Changes[0].Log);
 
-            Assert.Equal(record.Changes.Select(static change => change with { Old = null, New = null }), outline.Changes);
+            Assert.Equal(
+                record.Changes.Select(static change => change with { Old = null, New = null }), outline.Changes);
             foreach (var bytes in (byte[][])[RecordCodec.ToBytes(record), RecordCodec.ToBytes(outline)])
             {
                 var terms = IndexRows.TermsOf(bytes).Where(static term => term.Field == LogId.Field);
@@ -56,7 +59,8 @@ public class ChangeEncodingTests
         RecordCodec.Write(to, new Capture(Logs[0]) { Steps = [IndexedValue.Create([[1]], "payload"u8)] });
         var from = new WireReader(to.Written);
 
-        Assert.Equal(Transactions.ValueOf("payload"), CapturedChange.ImageOf(RecordCodec.ReadCapture(ref from).Steps[0]));
+        Assert.Equal(
+            Transactions.ValueOf("payload"), CapturedChange.ImageOf(RecordCodec.ReadCapture(ref from).Steps[0]));
     }
 
     [Fact]
@@ -64,7 +68,8 @@ public class ChangeEncodingTests
     {
         foreach (var record in Records())
         {
-            var page = new LogPage(42, [.. record.Changes.Select(static (change, i) => new LogEntry(new[] { (byte)i }, change))]);
+            var page = new LogPage(
+                42, [.. record.Changes.Select(static (change, i) => new LogEntry(new[] { (byte)i }, change))]);
             var bytes = page.Encode();
 
             Assert.Equal(page, LogPage.Decode(bytes));
@@ -89,10 +94,11 @@ public class ChangeEncodingTests
 
         Value? Image() => random.Chance(0.25) ? null : new Value { Body = new byte[random.Below(3)] };
 
-        CapturedChange Change(int version) => new(Logs[random.Below(2)], version, random.Below(1 << 30), Image(), Image())
-        {
-            Attempt = random.Chance(0.5) ? random.Next() : 0,
-            IsExpiry = random.Chance(0.5),
-        };
+        CapturedChange Change(int version) =>
+            new(Logs[random.Below(2)], version, random.Below(1 << 30), Image(), Image())
+            {
+                Attempt = random.Chance(0.5) ? random.Next() : 0,
+                IsExpiry = random.Chance(0.5),
+            };
     }
 }

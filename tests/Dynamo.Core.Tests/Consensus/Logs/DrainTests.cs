@@ -86,10 +86,12 @@ public class DrainTests
         var paused = _c.PauseAt(isCaptured ? _log.CommitOf(Put(X, "1")) : Commit(Put(X, "1")), IsDecision);
         var intent = _c.RowAt(_c.Node(1), X).Record.Intent!;
 
-        var page = _c.Expect<ScanPage>(new ScanRequest(Bucket, default, new PartitionId(7), 10) { AbortsUncaptured = aborts });
+        var page =
+            _c.Expect<ScanPage>(new ScanRequest(Bucket, default, new PartitionId(7), 10) { AbortsUncaptured = aborts });
 
         Assert.Empty(page.Items);
-        Assert.Equal(staysPending, intent.StateIn(X, _c.RowAt(_c.Node(1), intent.RecordKey).Record) == IntentState.Pending);
+        Assert.Equal(
+            staysPending, intent.StateIn(X, _c.RowAt(_c.Node(1), intent.RecordKey).Record) == IntentState.Pending);
         Assert.IsType<Committed>(paused.Resume());
     }
 }

@@ -26,7 +26,8 @@ internal sealed class LogClient(ConsistentCluster c, int shards = 1)
     public static bool IsClear(Message message) => message is ConsistentCall { Operation.Kind: OperationKind.Clear };
 
     public static bool Writes(Message message, Key key) =>
-        message is ConsistentCall { Operation: { Kind: OperationKind.Swap, Value: not null } } call && call.Key.Equals(key);
+        message is ConsistentCall { Operation: { Kind: OperationKind.Swap, Value: not null } } call
+            && call.Key.Equals(key);
 
     public ConsistentWriteRequest Write(Key key, string? text) =>
         ConsistentCluster.Write(text, key: key) with { Capture = new Capture(Log) };
@@ -40,13 +41,15 @@ internal sealed class LogClient(ConsistentCluster c, int shards = 1)
         c.Run(0.2);
     }
 
-    public CommitRequest CommitOf(params TransactionAction[] actions) => new([.. actions.Select(a => a with { Log = Log })]);
+    public CommitRequest CommitOf(params TransactionAction[] actions) =>
+        new([.. actions.Select(a => a with { Log = Log })]);
 
     public LogExtent Extent() => c.Expect<LogExtent>(new LogExtentRequest(Bucket, Log, Drains: false));
 
     public LogExtent Drain() => c.Expect<LogExtent>(new LogExtentRequest(Bucket, Log, Drains: true));
 
-    public LogExtent Trim(ImmutableArray<LogOffset> starts) => c.Expect<LogExtent>(new TrimLogRequest(Bucket, Log, starts));
+    public LogExtent Trim(ImmutableArray<LogOffset> starts) =>
+        c.Expect<LogExtent>(new TrimLogRequest(Bucket, Log, starts));
 
     public LogSlice Read(long page, int shard = 0, int node = 1) =>
         c.Expect<LogSlice>(new ReadLogRequest(Bucket, Log, shard, page), node);
@@ -80,7 +83,8 @@ internal sealed class LogClient(ConsistentCluster c, int shards = 1)
     /// <summary>Returns the keys of the pages and heads that any node stores.</summary>
     public List<Key> StoredKeys() =>
     [
-        .. c.Rows().Where(static row => LogShard.Owns(row.Key) && !row.Record.IsDeleted).Select(static row => row.Key).Distinct(),
+        .. c.Rows().Where(static row => LogShard.Owns(row.Key) && !row.Record.IsDeleted).Select(static row => row.Key)
+            .Distinct(),
     ];
 
     public bool HasPendingChanges() => c.Rows().Exists(static row => !row.Record.Changes.IsEmpty);

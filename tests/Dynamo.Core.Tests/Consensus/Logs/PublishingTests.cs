@@ -63,8 +63,10 @@ public class PublishingTests
         _log.DropNothing();
         _log.Drain();
 
-        var expected = Enumerable.Range(1, 20).Select(static i => $"{(i % 2 == 0 ? 'x' : 'y')}:{(i < 3 ? "-" : $"{i - 2}")}>{i}");
-        Assert.Equal(expected.OrderBy(static entry => entry[0]), _log.Entries().Select(Show).OrderBy(static entry => entry[0]));
+        var expected =
+            Enumerable.Range(1, 20).Select(static i => $"{(i % 2 == 0 ? 'x' : 'y')}:{(i < 3 ? "-" : $"{i - 2}")}>{i}");
+        Assert.Equal(
+            expected.OrderBy(static entry => entry[0]), _log.Entries().Select(Show).OrderBy(static entry => entry[0]));
     }
 
     [Fact]
@@ -123,7 +125,8 @@ public class PublishingTests
     [InlineData(false)]
     public void Changes_are_published_after_a_full_restart_and_sooner_for_a_waiting_reader(bool hasReader)
     {
-        var c = new ConsistentCluster(configure: static settings => settings with { SyncAfterReturn = TimeSpan.FromSeconds(30) });
+        var c = new ConsistentCluster(configure: static settings =>
+            settings with { SyncAfterReturn = TimeSpan.FromSeconds(30) });
         var log = new LogClient(c);
         log.DropAnnouncements();
         log.Put(X, "1");

@@ -13,7 +13,8 @@ public class RestoreCutTests
     [InlineData("a1 | b1", "a1 b1")]
     public void Undoing_a_change_undoes_its_transaction_and_whatever_followed(string log, string expected)
     {
-        var shards = log.Split('/').Select(static shard => shard.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToList();
+        var shards =
+            log.Split('/').Select(static shard => shard.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToList();
         long[] pages = [.. shards.Select(static shard => (long)Array.IndexOf(shard, "|"))];
         var entries = shards.SelectMany(static (shard, index) => shard.Where(static text => text != "|")
             .Select((text, page) => (Shard: index, Page: page, Text: text, Entry: EntryOf(text, page)))).ToList();

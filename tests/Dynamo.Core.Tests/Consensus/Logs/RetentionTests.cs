@@ -50,7 +50,8 @@ public class RetentionTests
         var held = _log.Drop((from, message) => message is ConsistentCall call && call.Key.Equals(page)
             && (from == _log.Publisher ? Writes(message, page) : call.Operation.Kind != OperationKind.Swap));
         _log.Publish(X, "1");
-        _c.Cluster.Deliver(reader, reader, new PublishChanges(X, _log.Log, _log.Put(X, "2").Version, 0, IsUrgent: true));
+        _c.Cluster.Deliver(
+            reader, reader, new PublishChanges(X, _log.Log, _log.Put(X, "2").Version, 0, IsUrgent: true));
         _c.Run(0.1);
         var read = _c.Cluster.Begin(reader, new ReadLogRequest(Bucket, _log.Log, Shard: 0, Page: 0));
         _c.Run(0.1);
@@ -88,7 +89,8 @@ public class RetentionTests
     {
         var writer = _c.Cluster.Nodes.First(node => node != _log.Publisher);
         _c.Cluster.Wire = (_, to, message) =>
-            to != _log.Publisher || message is not PaxosAccept { Record.Changes.IsEmpty: true } accept || !accept.Key.Equals(X);
+            to != _log.Publisher || message is not PaxosAccept { Record.Changes.IsEmpty: true } accept
+                || !accept.Key.Equals(X);
         Assert.IsType<Stored>(_c.Cluster.Execute(writer, _log.Write(X, "1")));
         _c.Run(0.2);
         Assert.Single(_c.RowAt(_log.Publisher, X).Record.Changes);

@@ -1,0 +1,67 @@
+using Dynamo.Core;
+using CallKind = Dynamo.Core.OperationKind;
+
+namespace Dynamo.Simulation;
+
+/// <summary>Kills or pauses publishers between the steps of a page, and delays announcements and clears.</summary>
+internal sealed class PublisherFaults(Simulator simulator)
+{
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(3);
+
+    private readonly Prng _random = new(simulator.Environment.Seed ^ 0x9B11);
+
+    /// <summary>The time by which every pause has ended and every delayed message has arrived.</summary>
+    public long LastDelayEnd { get; private set; }
+
+    /// <summary>Returns whether a call creates a page.</summary>
+    public static bool CreatesPage(ConsistentCall call) => Writes(call, dots: 2);
+
+    /// <summary>Returns whether a call replaces the head of a shard.</summary>
+    public static bool SwapsHead(ConsistentCall call) => Writes(call, dots: 1);
+
+    /// <summary>Makes the faults recur until all faults heal.</summary>
+    public void Start()
+    {
+        var (otherDelays, share) = (simulator.ExtraDelay, _random.Below(8) / 100.0);
+        simulator.ExtraDelay = message => otherDelays(message) + (simulator.Healed ? 0 : DelayOf(message, share));
+        simulator.OnSend += (from, _, message) =>
+        {
+            if (message is ConsistentCall call && (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share / 2))
+                simulator.After(1, () => Strike(simulator.NodeOf(from)));
+        };
+    }
+
+    private static bool Writes(ConsistentCall call, int dots) =>
+        call.Operation is { Kind: CallKind.Swap, Value: not null }
+        && LogShard.Owns(call.Key) && call.Key.Name.Count((byte)'.') == dots;
+
+    private long DelayOf(Message message, double share) => message switch
+    {
+        PublishChanges or ConsistentCall { Operation.Kind: CallKind.Clear } when _random.Chance(2 * share) => Delay(),
+        ConsistentCall call when (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share) => Delay(),
+        _ => 0,
+    };
+
+    private long Delay()
+    {
+        var delay = _random.Delay(MaxDelay);
+        LastDelayEnd = Math.Max(LastDelayEnd, simulator.Now + delay);
+        return delay;
+    }
+
+    private void Strike(SimulatedNode publisher)
+    {
+        if (publisher.Machine is null || simulator.Healed) return;
+        var pauses = _random.Chance(0.6);
+        simulator.Trace.WriteLine(
+            simulator.Now, publisher.Name.Name, $"{(pauses ? "pauses" : "crashes")} while publishing");
+        if (pauses)
+        {
+            publisher.PausedUntil = Math.Max(publisher.PausedUntil, simulator.Now + Delay());
+            return;
+        }
+
+        simulator.Kill(publisher);
+        simulator.After(_random.Jitter(Second / 2), () => simulator.Start(publisher));
+    }
+}
