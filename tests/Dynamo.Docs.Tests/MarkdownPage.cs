@@ -5,10 +5,12 @@ using Markdig.Syntax.Inlines;
 
 namespace Dynamo.Docs.Tests;
 
-/// <summary>The links and anchors of a Markdown file, as GitHub renders it.</summary>
+/// <summary>The links, anchors and code spans of a Markdown file, as GitHub renders it.</summary>
 /// <param name="Links">The targets of its links and images. Text in code spans and code blocks is not a link.</param>
 /// <param name="Anchors">The slugs of its headings and the ids of its <c>a</c> elements.</param>
-internal sealed partial record MarkdownPage(IReadOnlyList<string> Links, IReadOnlySet<string> Anchors)
+/// <param name="CodeSpans">The contents of its inline code spans.</param>
+internal sealed partial record MarkdownPage(
+    IReadOnlyList<string> Links, IReadOnlySet<string> Anchors, IReadOnlyList<string> CodeSpans)
 {
     private static readonly MarkdownPipeline Pipeline = new MarkdownPipelineBuilder().UsePipeTables().Build();
 
@@ -35,7 +37,8 @@ internal sealed partial record MarkdownPage(IReadOnlyList<string> Links, IReadOn
         anchors.UnionWith(HtmlAnchor().Matches(html).Select(static match => match.Groups[1].Value));
         var links = document.Descendants<LinkInline>().Select(static link => link.Url ?? "")
             .Concat(HtmlLink().Matches(html).Select(static match => match.Groups[1].Value));
-        return new MarkdownPage([.. links], anchors);
+        var spans = document.Descendants<CodeInline>().Select(static code => code.Content);
+        return new MarkdownPage([.. links], anchors, [.. spans]);
     }
 
     private static string Slug(HeadingBlock heading)
