@@ -98,17 +98,21 @@ internal static class TransactionOperations
         var writes = Cancellation.ForEach(tables.Count, i => parameters[i].On(tables[i]));
         RejectDuplicates([.. writes.Select(static write => write.Key)]);
         var token = tokenName is null ? null : new IdempotencyToken(call, tokenName);
-        var changes = await new WriteTransaction(call, writes, token, capacity.IsRequested).Run().ConfigureAwait(false);
+        var transaction = new WriteTransaction(call, writes, token, capacity.IsRequested);
+        var changes = await transaction.Run().ConfigureAwait(false);
 
-        // Like DynamoDB, this charges a repetition for reads.
+        // Like DynamoDB, this charges a repetition for reading the items. They may have been read before a concurrent
+        // copy of the request created them, so the request gives the least size.
         foreach (var (i, write) in writes.Index())
         {
-            if (changes is null) capacity.AddRead(write.Table, write.Parameters.Attributes.Size, isConsistent: true);
+            if (changes is null) capacity.AddRead(write.Table, SizeRead(i), isConsistent: true);
             else capacity.AddWrite(changes[i]);
         }
 
         capacity.WriteListTo(call.Response);
         return writes;
+
+        int SizeRead(int i) => Math.Max(transaction.ItemsRead[i]?.Item.Size ?? 0, parameters[i].Attributes.Size);
     }
 
     /// <summary>Throws if items are too large for one transaction.</summary>

@@ -16,6 +16,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     private const double MaxBackoffShare = 0.1;
     private const int MaxBackoffDoublings = 4;
 
+    /// <summary>The item of each action as the last attempt read it; null if it was missing or not read.</summary>
+    public IReadOnlyList<StoredItem?> ItemsRead { get; private set; } = [];
+
     /// <summary>Returns the effect of each action, or null if another copy of the request has applied them.</summary>
     public async Task<ItemChange[]?> Run()
     {
@@ -49,6 +52,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         List<StoredItem?> old = [];
         foreach (var chunk in writes.Chunk(ItemStore.ParallelReads))
             old.AddRange(await Task.WhenAll(chunk.Select(ReadIfNeeded)).ConfigureAwait(false));
+        ItemsRead = old;
         var seen = await tokenRead.ConfigureAwait(false);
         if (seen.IsCommitted) return new Attempt.Applied(null);
 

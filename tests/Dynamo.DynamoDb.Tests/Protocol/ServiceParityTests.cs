@@ -82,6 +82,48 @@ public sealed class ServiceParityTests : SharedClusterTest
         Assert.DoesNotContain("'AttributeType':'N'", response);
     }
 
+    [Fact]
+    public async Task A_repeated_transaction_is_charged_for_reading_the_whole_item_that_it_updated()
+    {
+        await Db.PutItemAsync(_table, MapOf(("pk", "a"), ("large", new string('x', 9000))));
+        var request = $"'ClientRequestToken':'{Guid.NewGuid()}','ReturnConsumedCapacity':'TOTAL',"
+            + $"'TransactItems':[{{'Update':{{{Name},{Key},'UpdateExpression':'REMOVE x'}}}}]";
+
+        Assert.Contains("'WriteCapacityUnits':18}", await Call("TransactWriteItems", request));
+        Assert.Contains("'ReadCapacityUnits':6}", await Call("TransactWriteItems", request));
+    }
+
+    [Fact]
+    public async Task MultiRegionConsistency_is_rejected_by_name_and_the_table_does_not_change()
+    {
+        var response = await Call(
+            "UpdateTable", Name + ",'MultiRegionConsistency':'STRONG','DeletionProtectionEnabled':true");
+
+        Assert.Contains(Invalid, response);
+        Assert.Contains("global tables. Remove MultiRegionConsistency", response);
+        Assert.False((await Db.DescribeTableAsync(_table)).Table.DeletionProtectionEnabled);
+    }
+
+    // DynamoDB rejects the next two requests. Release 0.5.0 accepted them, so they must keep working.
+    [Fact]
+    public async Task A_new_index_may_use_a_key_attribute_that_only_the_table_defines() =>
+        Assert.Contains("'IndexName':'new'", await Call("UpdateTable", Name
+            + ",'GlobalSecondaryIndexUpdates':[{'Create':{'IndexName':'new','Projection':{'ProjectionType':'ALL'},"
+            + "'KeySchema':[{'AttributeName':'g','KeyType':'HASH'}]}}]"));
+
+    [Fact]
+    public async Task A_batch_may_project_one_table_by_expression_and_another_by_AttributesToGet()
+    {
+        const string Keys = "'Keys':[{'pk':{'S':'a'}}]";
+        var other = await Cluster.CreateTable();
+        await Db.PutItemAsync(other, MapOf(("pk", "a"), ("n", 2)));
+
+        var response = await Call("BatchGetItem", $"'RequestItems':{{'TABLE':{{{Keys},'ProjectionExpression':'g'}},"
+            + $"'{other}':{{{Keys},'AttributesToGet':['n']}}}}");
+
+        Assert.Contains($"'{_table}':[{{'g':{{'S':'x'}}}}],'{other}':[{{'n':{{'N':'2'}}}}]", response);
+    }
+
     private Task<string> Transact(string action, string members) => Call(
         action == "Get" ? "TransactGetItems" : "TransactWriteItems",
         $"'TransactItems':[{{'{action}':{{{Name},{members}}}}}]");
