@@ -30,6 +30,15 @@ public class StreamProfileTests
             run.Restores.Exists(static restore => restore.UndoneBeforeCut > 0));
     }
 
+    [Fact]
+    public void Changes_are_cleared_although_a_round_outlasts_the_replica_timeout()
+    {
+        var report = Runs.Of(FaultProfile.Streams, 117);
+
+        Assert.True(report.Environment.SyncTime * 2 > report.Environment.Settings.ReplicaTimeout);
+        Runs.AssertClean(report);
+    }
+
     private static void AssertWritten(string kind, Predicate<StreamWrite> isExample) =>
         AssertCommon(kind, run => run.Writes.Exists(write => write.Outcome == RegisterOutcome.Ok && isExample(write)));
 

@@ -47,20 +47,15 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
     /// <summary>Lets the clients start no further task.</summary>
     public void Stop() => _remaining = 0;
 
-    /// <summary>Commits a transaction on all keys, after which no earlier write can take effect.</summary>
-    public void Settle(Action then) => Write(
-        [.. All.Select(key => Accounts.Contains(key) ? new StreamAction(key, []) : Put(key))],
-        write => (write.Outcome == RegisterOutcome.Ok ? then : () => Settle(then))());
-
     // Clients work in bursts, so that their operations often overlap.
     private void Continue() => simulator.After(
         _random.Delay(_random.Chance(0.5) ? TimeSpan.FromMilliseconds(5) : simulator.Environment.Think * 4), () =>
         {
             if (_remaining <= 0) _running--;
-            else RunTask(_ => Continue());
+            else RunTask(Continue);
         });
 
-    private void RunTask(Action<StreamWrite?> done)
+    private void RunTask(Action done)
     {
         var (accounts, items) = (Shuffle(Accounts)[..2], Shuffle(Items));
         var item = _random.Chance(0.5) ? Items[0] : items[0];
@@ -90,9 +85,8 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
                 Write([new(item, [0])], done);
                 break;
             case 17:
-                var left = 2 + _random.Below(5);
-                for (var i = left; i > 0; i--)
-                    Write([Put(Items[0])], write => (--left == 0 ? done : null)?.Invoke(write));
+                ParallelSteps.Run(
+                    2 + _random.Below(5), (_, ended) => Write([Put(Items[0])], () => ended(null)), _ => done());
                 break;
             default:
                 Write([Put(item)], done);
@@ -131,8 +125,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
         return new StreamAction(key, [.. images], old);
     }
 
-    private void ReadAndWrite(
-        string[] keys, Func<long[], ImmutableArray<StreamAction>> decide, Action<StreamWrite?> done)
+    private void ReadAndWrite(string[] keys, Func<long[], ImmutableArray<StreamAction>> decide, Action done)
     {
         _remaining--;
         ClientRequest request = keys is [var only]
@@ -143,7 +136,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
             ImmutableArray<Outcome> reads = outcome is KeySnapshot snapshot ? snapshot.Values
                 : outcome is Found or NotFound ? [outcome]
                 : [];
-            if (reads.IsEmpty) BackOff(() => done(null));
+            if (reads.IsEmpty) BackOff(done);
             else Write(decide([.. keys.Zip(reads, Observe)]), done);
         });
     }
@@ -155,7 +148,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
         return value;
     }
 
-    private void Write(ImmutableArray<StreamAction> actions, Action<StreamWrite> done)
+    private void Write(ImmutableArray<StreamAction> actions, Action done)
     {
         _remaining--;
         var write = new StreamWrite(History.Writes.Count + 1, actions, simulator.Now);
@@ -167,8 +160,8 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
             foreach (var (action, result) in actions.Zip(results)) action.Version = result.Version;
             if (simulator.Trace.Tells)
                 simulator.Trace.WriteLine(simulator.Now, "writer", $"{write} {outcome?.Message}");
-            if (write.Outcome == RegisterOutcome.NotApplied) BackOff(() => done(write));
-            else done(write);
+            if (write.Outcome == RegisterOutcome.NotApplied) BackOff(done);
+            else done();
         });
     }
 
@@ -195,7 +188,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
         action.Images switch { [] => ActionKind.Check, [.., 0] => ActionKind.Delete, _ => ActionKind.Put },
         action.Expected switch
         {
-            null => action.Images.IsEmpty ? WriteCondition.Exists : WriteCondition.None,
+            null => WriteCondition.None,
             0 => WriteCondition.Absent,
             _ => WriteCondition.Unchanged,
         },

@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// <remarks>The table is not durable. After a restart, drains and the comparison of voters find the rows.</remarks>
 internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
 {
-    private const int MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20;
+    private const int MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20, MaxBackoff = 4;
 
     private readonly Dictionary<Key, Entry> _rows = [];
     private bool _hasReported;
@@ -36,7 +36,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         }
 
         if (_rows.TryGetValue(key, out var known) && known.Version == oldest.Version) return;
-        var delay = Node.Settings.TimeoutFor(record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex));
+        var delay = PhaseTimeout(group, record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex));
         _rows[key] = new Entry(group, oldest.Version, record.EstimatedSize, Node.Now, Node.Now + delay);
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }
@@ -58,7 +58,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         {
             if (!Node.MayStartBackgroundRound || bytes >= MaxBytesPerTick) break;
             bytes += entry.Bytes;
-            _rows[key] = entry with { DueAt = Node.Now + (Node.Settings.TimeoutFor(entry.Bytes) * 6) };
+            _rows[key] = Postpone(entry);
             if (entry.Group.VoterIndex < 0 || entry.Group.Role == GroupRole.None) _rows.Remove(key);
             else Refresh(entry.Group, key);
         }
@@ -69,11 +69,24 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         if (_rows.Count > 0) WakeAfter(Node.Settings.ReplicaTimeout);
     }
 
+    private TimeSpan PhaseTimeout(ConsensusGroup group, long bytes) =>
+        TimeSpan.FromTicks(Math.Max(Node.Settings.TimeoutFor(bytes).Ticks, group.Proposer.MinPhaseTimeout.Ticks));
+
+    // The rounds of all voters must leave gaps even on slow disks, or they would preempt every clear.
+    private Entry Postpone(Entry entry)
+    {
+        var backoff = Math.Min(entry.Backoff + 1, MaxBackoff);
+        var phases = 2 * Math.Max(1, entry.Group.Configuration.Voters.Length) * backoff;
+        var delay = Node.Jitter(PhaseTimeout(entry.Group, entry.Bytes) * phases);
+        return entry with { DueAt = Node.Now + delay, Backoff = backoff };
+    }
+
     private void Refresh(ConsensusGroup group, Key key)
     {
         Node.Scope = new StepScope(group.Id, key, IsRequest: true);
         group.Proposer.Refresh(key);
     }
 
-    private readonly record struct Entry(ConsensusGroup Group, long Version, long Bytes, Instant Since, Instant DueAt);
+    private readonly record struct Entry(
+        ConsensusGroup Group, long Version, long Bytes, Instant Since, Instant DueAt, int Backoff = 0);
 }

@@ -111,7 +111,7 @@ public class PublishingTests
         Assert.InRange(Pending().Lag.TotalSeconds, 4, 6);
 
         _log.DropNothing();
-        _c.Run(5);
+        _c.Run(15);
 
         Assert.Equal("x:->1", _log.Text());
         Assert.Equal(new Observation.ChangesPending(0, TimeSpan.Zero), Pending());
