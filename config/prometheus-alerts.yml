@@ -186,6 +186,14 @@ groups:
         annotations:
           summary: "Most transactions on {{ $labels.instance }} are canceled by conflicts."
           runbook: docs/operations/alerts.md#alert-transaction-conflicts
+      - alert: DynamoChangeLogBehind
+        expr: dynamo_change_log_lag_seconds > 30
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Changes on {{ $labels.instance }} have been unpublished for {{ $value | humanizeDuration }}."
+          runbook: docs/operations/alerts.md#alert-change-log-behind
       - alert: DynamoLinkBroken
         expr: dynamo_linked_cluster_well == 0
         for: 5m

@@ -54,6 +54,9 @@ public sealed partial record NodeReading
     /// <summary>The counters and gauges of multi-key transactions.</summary>
     internal TransactionCounts Transactions { get; init; }
 
+    /// <inheritdoc cref="Observation.ChangesPending"/>
+    internal Observation.ChangesPending Unpublished { get; init; } = new(0, TimeSpan.Zero);
+
     /// <summary>The source of the table gauges, which reads the catalog only when they are collected.</summary>
     internal TableDirectory? Tables { get; init; }
 

@@ -225,6 +225,7 @@ public sealed class NodeTelemetry : IDisposable
                 GroupsUnsettled = _counters.GroupsUnsettled,
                 InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,
+                Unpublished = _counters.Unpublished,
                 Watches = _counters.Watches,
                 ClocksAhead = _counters.ClocksAhead.Where(clock => reading.Peers.ContainsKey(clock.Key.Name))
                     .ToImmutableSortedDictionary(static clock => clock.Key.Name, static clock => clock.Value.TotalSeconds),

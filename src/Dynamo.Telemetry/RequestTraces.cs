@@ -36,6 +36,9 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             ScanRequest scan => ("dynamo.scan", scan.Bucket, null),
             CommitRequest { Actions: [{ Key: var first }, ..] } => ("dynamo.commit", first.Bucket, first),
             ReadTogetherRequest { Keys: [var first, ..] } => ("dynamo.read_together", first.Bucket, first),
+            LogExtentRequest extent => ("dynamo.log_extent", extent.Bucket, null),
+            ReadLogRequest read => ("dynamo.read_log", read.Bucket, null),
+            TrimLogRequest trim => ("dynamo.trim_log", trim.Bucket, null),
             _ => ("dynamo.request", "", (Key?)null),
         };
         var caller = Activity.Current;

@@ -12,8 +12,9 @@ internal static class StatusCommand
 
     private const string Details = """
         The output ends with a list of actions, most urgent first, or "Nothing to do.". It includes consistent types that
-        have lost their majority, nodes that lack data, stalled transactions, mixed versions or protocol levels, and
-        certificates that expire within 21 days. The command waits up to five seconds for nodes that are catching up.
+        have lost their majority, nodes that lack data, stalled transactions, streams that lag by over 30 seconds, mixed
+        versions or protocol levels, and certificates that expire within 21 days. The command waits up to five seconds
+        for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
         stored for nodes that were unreachable. The tables of the DynamoDB API are listed below the nodes.
@@ -212,6 +213,7 @@ internal static class StatusActions
         var refilling = rows.Where(static r => r.Report?["refilling"]?.ToString() == "true").Select(static r => r.Member.Name);
         actions.AddRange(SafetyActions.Remaining(problems, [.. explained], refilling));
         if (TransactionNotes.Stalled(rows.Select(static r => r.Report)) is { } stalled) actions.Add(stalled);
+        if (ChangeLogNotes.Lagging(rows.Select(static r => r.Report)) is { } lagging) actions.Add(lagging);
         actions.AddRange(InvariantNotes.Actions(rows.Select(static r => r.Report)));
         if (rows.Select(static r => Text(r.Report?["link_problem"])).OfType<string>().FirstOrDefault() is { } link)
             actions.Add($"{link} See 'dynamo link' for details.");

@@ -9,7 +9,10 @@ public sealed class RequestHistograms
 {
     // With so few interned strings, a linear search is faster than a dictionary and allocates nothing.
     private static readonly string[] Operations =
-        ["get", "put", "delete", "increment", "list", "find", "owner_get", "commit", "read_together", "range", "scan"];
+    [
+        "get", "put", "delete", "increment", "list", "find", "owner_get", "commit", "read_together", "range", "scan",
+        "log_extent", "read_log", "trim_log",
+    ];
 
     private readonly Histogram?[,] _latencies = new Histogram?[Operations.Length, OutcomeNames.All.Length];
     private readonly Histogram _siblings = new(Histogram.Numbers);
@@ -58,7 +61,7 @@ public sealed class RequestHistograms
 }
 
 /// <summary>The latency histogram for one operation and outcome.</summary>
-/// <param name="Operation">"get", "put", "delete", "increment", "list", "find", "owner_get", "commit", "read_together", "range" or "scan".</param>
+/// <param name="Operation">The operation's label in the metrics, such as "get" or "put".</param>
 /// <param name="Outcome">One of <see cref="OutcomeNames.All"/>.</param>
 /// <param name="Seconds">The latencies, in seconds.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -81,11 +84,11 @@ public static class OutcomeNames
     /// <summary>Returns the index of an outcome's name in <see cref="All"/>.</summary>
     public static int IndexOf(Outcome outcome) => outcome switch
     {
-        Found or KeySnapshot => 0,
+        Found or KeySnapshot or LogExtent => 0,
         NotFound or OwnerRead { Versions: 0 } => 1,
         OwnerRead owner => owner.Shown is NotFound ? 1 : 0,
         Stored or Committed => 2,
-        Listing or Matches or RangePage or ScanPage => 3,
+        Listing or Matches or RangePage or ScanPage or LogSlice => 3,
         Unavailable => 4,
         TimedOut => 5,
         TooLarge => 6,

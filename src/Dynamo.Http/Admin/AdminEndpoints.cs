@@ -89,6 +89,10 @@ internal static class AdminEndpoints
             json.WriteNumber("committed", reading.Transactions.Committed);
             json.WriteNumber("conflicts", reading.Transactions.Conflicts);
             json.WriteEndObject();
+            json.WriteStartObject("change_log");
+            json.WriteNumber("pending_keys", reading.Unpublished.Keys);
+            json.WriteNumber("lag_seconds", reading.Unpublished.Lag.TotalSeconds);
+            json.WriteEndObject();
             json.WriteObjects("certificates", reading.Certificates, certificate =>
             {
                 json.WriteString("listener", certificate.Listener);
