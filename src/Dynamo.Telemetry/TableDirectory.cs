@@ -8,22 +8,27 @@ internal sealed class TableDirectory(TimeProvider time)
 {
     private static readonly TimeSpan GaugeLifetime = TimeSpan.FromSeconds(5);
 
+    // The size of a history takes a read for each shard of its log, and changes slowly.
+    private static readonly TimeSpan HistoryLifetime = TimeSpan.FromMinutes(1);
+
     private readonly Lock _lock = new();
     private Task _refresh = Task.CompletedTask;
-    private long? _refreshedAt;
+    private long? _refreshedAt, _historiesReadAt;
     private volatile TableListing? _recent;
 
-    /// <summary>The function that reads the catalog, set by the runtime. It reports failures in its result.</summary>
-    public Func<Task<TableListing>>? Source { private get; set; }
+    /// <summary>The function that reads the catalog, and the histories if its argument is true.</summary>
+    /// <remarks>The runtime sets it. It reports failures in its result.</remarks>
+    public Func<bool, Task<TableListing>>? Source { private get; set; }
 
     /// <summary>Reads the current tables.</summary>
-    public Task<TableListing> Read() => Source?.Invoke() ?? Task.FromResult(new TableListing([]));
+    public Task<TableListing> Read(bool withHistories = true) =>
+        Source?.Invoke(withHistories) ?? Task.FromResult(new TableListing([]));
 
     /// <summary>Returns the result of the last refresh, or null if there is none, and starts the next.</summary>
-    public ImmutableArray<TableSummary>? Recent()
+    public TableListing? Recent()
     {
         _ = Refresh();
-        return _recent is { Error: null } listing ? listing.Tables : null;
+        return _recent is { Error: null } listing ? listing : null;
     }
 
     /// <summary>Reads the tables for <see cref="Recent"/>, unless a read is in flight or has just been made.</summary>
@@ -31,16 +36,38 @@ internal sealed class TableDirectory(TimeProvider time)
     {
         lock (_lock)
         {
-            if (!_refresh.IsCompleted || (_refreshedAt is { } at && time.GetElapsedTime(at) < GaugeLifetime))
-                return _refresh;
+            if (!_refresh.IsCompleted || IsWithin(GaugeLifetime, _refreshedAt)) return _refresh;
             _refreshedAt = time.GetTimestamp();
-            return _refresh = Task.Run(async () => _recent = await Read().ConfigureAwait(false));
+            var kept = IsWithin(HistoryLifetime, _historiesReadAt) ? _recent?.Histories : null;
+            if (kept is null) _historiesReadAt = _refreshedAt;
+            return _refresh = Task.Run(async () =>
+            {
+                var listing = await Read(withHistories: kept is null).ConfigureAwait(false);
+                _recent = listing with { Histories = kept ?? listing.Histories };
+            });
         }
     }
+
+    private bool IsWithin(TimeSpan lifetime, long? since) => since is { } at && time.GetElapsedTime(at) < lifetime;
 }
 
 /// <summary>The tables by name, or the reason why they cannot be read.</summary>
-internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string? Error = null);
+internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string? Error = null)
+{
+    /// <summary>The histories by table name, including those of deleted tables; null if they were not read.</summary>
+    public ImmutableSortedDictionary<string, HistorySummary>? Histories { get; init; }
+
+    /// <summary>The histories whose names no table has any more.</summary>
+    public IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
+        Histories?.RemoveRange(Tables.Select(static table => table.Name))
+        ?? ImmutableSortedDictionary<string, HistorySummary>.Empty;
+
+    /// <summary>Returns the size of a table's history, or null if it was not read.</summary>
+    public HistorySummary? HistoryOf(TableSummary table) => Histories?.GetValueOrDefault(table.Name);
+}
+
+/// <summary>The bytes that the change logs and the backups of a table name take on each replica.</summary>
+internal readonly record struct HistorySummary(long HistoryBytes, long BackupBytes);
 
 /// <summary>One DynamoDB table.</summary>
 /// <param name="Name">The table's name.</param>

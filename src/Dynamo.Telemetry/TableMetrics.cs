@@ -5,19 +5,35 @@ namespace Dynamo.Telemetry;
 /// <summary>The gauges of DynamoDB tables. They have no samples while the catalog cannot be read.</summary>
 internal static class TableMetrics
 {
+    // Deleted tables share this label, because any number of them can accumulate. No table can have this name.
+    private const string DeletedTables = "(deleted)";
+
     public static ImmutableArray<Metric> All =>
     [
         new("dynamo_dynamodb_tables", MetricKind.Gauge, "", "DynamoDB tables in the cluster.",
-            static node => node.Tables?.Recent() is { } tables ? [new Sample(tables.Length)] : []),
+            static node => node.Tables?.Recent() is { } listing ? [new Sample(listing.Tables.Length)] : []),
         PerTable("dynamo_dynamodb_table_items", "", "Items of a table at its last sweep.", static table => table.Items),
         PerTable("dynamo_dynamodb_table_bytes", "By", "Size of a table's items at its last sweep.",
             static table => table.Bytes),
         PerTable("dynamo_dynamodb_indexes_backfilling", "", "Global secondary indexes of a table that are being built.",
             static table => table.Indexes.Count(static index => index.IsBackfilling)),
+        PerHistory("dynamo_dynamodb_table_history_bytes", "Size of a table's change log on each replica.",
+            static history => history.HistoryBytes),
+        PerHistory("dynamo_dynamodb_table_backup_bytes", "Size of a table's backups on each replica.",
+            static history => history.BackupBytes),
     ];
+
+    private static Metric PerHistory(string name, string help, Func<HistorySummary, long> value) => new(
+        name, MetricKind.Gauge, "By", help,
+        node => node.Tables?.Recent() is not { Histories: { } histories } listing ? [] :
+        [
+            .. listing.Tables.Where(table => histories.ContainsKey(table.Name))
+                .Select(table => new Sample(value(histories[table.Name]), "table", table.Name)),
+            new Sample(listing.Deleted.Sum(deleted => value(deleted.Value)), "table", DeletedTables),
+        ]);
 
     private static Metric PerTable(string name, string unit, string help, Func<TableSummary, long?> value) => new(
         name, MetricKind.Gauge, unit, help,
-        node => (node.Tables?.Recent() ?? []).Where(table => value(table) is not null)
+        node => (node.Tables?.Recent()?.Tables ?? []).Where(table => value(table) is not null)
             .Select(table => new Sample(value(table)!.Value, "table", table.Name)));
 }

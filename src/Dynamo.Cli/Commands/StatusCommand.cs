@@ -51,8 +51,16 @@ internal static class StatusCommand
             if (session.WantsJson(parse))
             {
                 var (nodes, safeToStop) = (rows.Select(Document), problems is null ? (bool?)null : problems.Count == 0);
-                session.Terminal.Json(
-                    new { cluster.Name, cluster.Id, Nodes = nodes, tables.Tables, SafeToStop = safeToStop, Actions = actions });
+                session.Terminal.Json(new
+                {
+                    cluster.Name,
+                    cluster.Id,
+                    Nodes = nodes,
+                    tables.Tables,
+                    tables.DeletedTables,
+                    SafeToStop = safeToStop,
+                    Actions = actions,
+                });
             }
             else
             {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Dynamo.Telemetry;
 
 namespace Dynamo.DynamoDb;
@@ -11,7 +12,7 @@ internal static class TableSummaries
     public static void Attach(NodeTelemetry telemetry, INodePort node)
     {
         var catalog = new Catalog(node, TimeProvider.System);
-        telemetry.Tables.Source = () => Read(node, catalog);
+        telemetry.Tables.Source = withHistories => Read(node, catalog, withHistories);
     }
 
     /// <summary>Returns a table's counts and sizes, or null if they cannot be read.</summary>
@@ -28,18 +29,40 @@ internal static class TableSummaries
         }
     }
 
-    private static async Task<TableListing> Read(INodePort node, Catalog catalog)
+    private static async Task<TableListing> Read(INodePort node, Catalog catalog, bool withHistories)
     {
         try
         {
             List<TableSummary> summaries = [];
-            foreach (var tables in (await catalog.List().ConfigureAwait(false)).Chunk(MaxParallelReads))
+            var all = await catalog.List().ConfigureAwait(false);
+            var histories = withHistories ? TryReadHistories(node, catalog, all) : null;
+            foreach (var tables in all.Chunk(MaxParallelReads))
                 summaries.AddRange(await Task.WhenAll(tables.Select(t => Summarize(node, t))).ConfigureAwait(false));
-            return new TableListing([.. summaries]);
+            return new TableListing([.. summaries])
+            {
+                Histories = histories is null ? null : await histories.ConfigureAwait(false),
+            };
         }
         catch (ApiException error)
         {
             return new TableListing([], error.Message);
+        }
+    }
+
+    // The logs are in other partitions, whose failure must not hide the tables.
+    private static async Task<ImmutableSortedDictionary<string, HistorySummary>?> TryReadHistories(
+        INodePort node, Catalog catalog, IEnumerable<TableDefinition> tables)
+    {
+        try
+        {
+            var sizes = await Histories.ReadSizes(node, catalog, tables).ConfigureAwait(false);
+            return sizes.Where(static size => size.LogBytes + size.BackupBytes > 0).ToImmutableSortedDictionary(
+                static size => size.Table, static size => new HistorySummary(size.LogBytes, size.BackupBytes),
+                StringComparer.Ordinal);
+        }
+        catch (ApiException)
+        {
+            return null;
         }
     }
 

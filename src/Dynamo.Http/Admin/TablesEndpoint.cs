@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Dynamo.Telemetry;
 
 namespace Dynamo.Http;
@@ -19,21 +20,37 @@ internal static class TablesEndpoint
             .ConfigureAwait(false);
     }
 
-    private static Task Write(HttpRequestContext ctx, TableListing listing) =>
-        HttpResponses.JsonObject(ctx, json => json.WriteObjects("tables", listing.Tables, table =>
+    private static Task Write(HttpRequestContext ctx, TableListing listing) => HttpResponses.JsonObject(ctx, json =>
+    {
+        json.WriteObjects("tables", listing.Tables, table => WriteTable(json, table, listing.HistoryOf(table)));
+        json.WriteObjects("deleted_tables", listing.Deleted, deleted =>
         {
-            json.WriteString("name", table.Name);
-            json.WriteString("id", table.Id);
-            json.WriteString("status", table.Status);
-            json.WriteStrings("keys", table.Keys);
-            if (table.Items is { } items) json.WriteNumber("items", items);
-            if (table.Bytes is { } bytes) json.WriteNumber("bytes", bytes);
-            json.WriteString("ttl_attribute", table.TtlAttribute);
-            json.WriteObjects("indexes", table.Indexes, index =>
-            {
-                json.WriteString("name", index.Name);
-                json.WriteBoolean("local", index.IsLocal);
-                json.WriteBoolean("backfilling", index.IsBackfilling);
-            });
-        }));
+            json.WriteString("name", deleted.Key);
+            WriteSizes(json, deleted.Value);
+        });
+    });
+
+    private static void WriteTable(Utf8JsonWriter json, TableSummary table, HistorySummary? history)
+    {
+        json.WriteString("name", table.Name);
+        json.WriteString("id", table.Id);
+        json.WriteString("status", table.Status);
+        json.WriteStrings("keys", table.Keys);
+        if (table.Items is { } items) json.WriteNumber("items", items);
+        if (table.Bytes is { } bytes) json.WriteNumber("bytes", bytes);
+        if (history is { } sizes) WriteSizes(json, sizes);
+        json.WriteString("ttl_attribute", table.TtlAttribute);
+        json.WriteObjects("indexes", table.Indexes, index =>
+        {
+            json.WriteString("name", index.Name);
+            json.WriteBoolean("local", index.IsLocal);
+            json.WriteBoolean("backfilling", index.IsBackfilling);
+        });
+    }
+
+    private static void WriteSizes(Utf8JsonWriter json, HistorySummary history)
+    {
+        json.WriteNumber("history_bytes", history.HistoryBytes);
+        json.WriteNumber("backup_bytes", history.BackupBytes);
+    }
 }
