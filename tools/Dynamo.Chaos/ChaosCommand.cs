@@ -36,7 +36,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --engine akka-persistence        nodes that store their data through Akka.Persistence
           ./build.sh chaos --consistent --minutes 5         check that the keys of a consistent bucket type are linearizable
           ./build.sh chaos --transactions --minutes 5       check that bank transfers keep the total and are strictly serializable
-          ./build.sh chaos --dynamodb --minutes 5           the same through the AWS SDK, with conditional writes and indexes
+          ./build.sh chaos --dynamodb --minutes 5           the same through the AWS SDK, with a stream and restores
           ./build.sh chaos --watch                          also check that a mirror fed by a watch equals the store
           ./build.sh chaos --journal --minutes 2            check that persistent actors lose no acknowledged event
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
@@ -67,7 +67,7 @@ internal sealed class ChaosCommand : RootCommand
     private readonly Option<bool> _dynamoDb = new("--dynamodb")
     {
         Description =
-            "Run transfers and conditional writes through the AWS SDK, and compare each index with its table.",
+            "Run transfers and conditional writes through the AWS SDK, and check indexes, a stream and restores.",
     };
 
     private readonly Option<bool> _watch = new("--watch")

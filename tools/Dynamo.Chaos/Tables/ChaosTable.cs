@@ -13,7 +13,7 @@ namespace Dynamo.Chaos.Tables;
 /// </remarks>
 internal static class ChaosTable
 {
-    public const string Name = "chaos", Partition = "pk", Sort = "sk", Writer = "writer";
+    public const string Name = "chaos", Partition = "pk", Sort = "sk", Writer = "writer", Balance = "balance";
 
     /// <summary>The clause that stores a value. Its parameters are those of <see cref="Parameters"/>.</summary>
     public const string SetValue = "SET writer = :writer, shade = :shade, hue = :hue";
@@ -33,6 +33,7 @@ internal static class ChaosTable
         BillingMode = BillingMode.PAY_PER_REQUEST,
         AttributeDefinitions = Definitions(Partition, Sort, Global.Partition),
         KeySchema = [new(Partition, KeyType.HASH), new(Sort, KeyType.RANGE)],
+        StreamSpecification = new() { StreamEnabled = true, StreamViewType = StreamViewType.NEW_AND_OLD_IMAGES },
         LocalSecondaryIndexes = [new() { IndexName = Local.Name, KeySchema = KeysOf(Local), Projection = Everything }],
         GlobalSecondaryIndexes =
             [new() { IndexName = Global.Name, KeySchema = KeysOf(Global), Projection = Everything }],
@@ -74,6 +75,20 @@ internal static class ChaosTable
     /// <summary>Returns a numeric attribute, or 0 if it or the item is absent.</summary>
     public static long NumberOf(SdkItem? item, string name) =>
         item?.GetValueOrDefault(name) is { } value ? long.Parse(value.N, CultureInfo.InvariantCulture) : 0;
+
+    /// <summary>Returns a string that is the same for equal items.</summary>
+    public static string Format(SdkItem? item) => item is null ? "(absent)" : string.Join(' ', item
+        .Select(static attribute => $"{attribute.Key}={attribute.Value.S ?? attribute.Value.N}")
+        .Order(StringComparer.Ordinal));
+
+    /// <summary>Describes the first difference between a table's items and those of a copy; null for none.</summary>
+    public static string? Compare(IEnumerable<SdkItem> table, IEnumerable<SdkItem> copy)
+    {
+        var expected = table.Select(Format).ToHashSet();
+        foreach (var item in copy.Select(Format))
+            if (!expected.Remove(item)) return $"returned an item twice, or one that the table lacks: {item}";
+        return expected.Count == 0 ? null : $"missed {expected.Count} of the table's items, such as {expected.First()}";
+    }
 
     private static SdkItem ValueOf(long writer) => new()
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Simulation.Linearizability;
@@ -10,12 +9,15 @@ namespace Dynamo.Chaos.Tables;
 /// An update adds 1 to the total and 1 to its client's own count. The unknown outcomes of other clients therefore
 /// cannot hide an update that was applied twice.
 /// </remarks>
-internal sealed class HotItemClients(SdkConnections sdk)
+internal sealed class HotItemClients(SdkConnections sdk, Func<long> now)
 {
+    public const string Total = "hits";
     private const int ClientsPerNode = 5, BurstEveryMilliseconds = 250;
-    private const string Total = "hits";
 
     private readonly List<Increment> _history = [];
+
+    /// <summary>The updates that have ended. Read it only while no request is in flight.</summary>
+    public IReadOnlyList<Increment> History => _history;
 
     private IEnumerable<int> Clients => Enumerable.Range(0, ClientsPerNode * sdk.Count);
 
@@ -76,11 +78,11 @@ internal sealed class HotItemClients(SdkConnections sdk)
             UpdateExpression = $"ADD {Total} :one, {own} :one",
             ExpressionAttributeValues = new() { [":one"] = ChaosTable.Number(1) },
         };
-        var began = Stopwatch.GetTimestamp();
+        var began = now();
         var (outcome, response, _) = await sdk.Send(client % sdk.Count, db => db.UpdateItemAsync(request));
         var increment = new Increment(
             client, outcome, ChaosTable.NumberOf(response?.Attributes, own),
-            ChaosTable.NumberOf(response?.Attributes, Total), began, Stopwatch.GetTimestamp());
+            ChaosTable.NumberOf(response?.Attributes, Total), began, now());
         lock (_history) _history.Add(increment);
         return outcome == RegisterOutcome.Ok;
     }

@@ -4,19 +4,19 @@ using Dynamo.Chaos.Beds;
 
 namespace Dynamo.Chaos.Tables;
 
-/// <summary>Compares scans and queries of every index with a scan of the idle table, through every node.</summary>
-internal sealed class IndexCheck(SdkConnections sdk)
+/// <summary>Compares scans and queries of every index with a scan of an idle table, through the given nodes.</summary>
+internal sealed class IndexCheck(SdkConnections sdk, string tableName, int[] nodes)
 {
     private const int PageItems = 200;
 
     /// <summary>Describes the first difference between an index's items and its table's; null for none.</summary>
-    public static string? Compare(IEnumerable<SdkItem> table, IEnumerable<SdkItem> index)
-    {
-        var expected = table.Where(static item => item.ContainsKey(ChaosTable.Writer)).Select(Format).ToHashSet();
-        foreach (var item in index.Select(Format))
-            if (!expected.Remove(item)) return $"returned an item twice, or one that the table lacks: {item}";
-        return expected.Count == 0 ? null : $"missed {expected.Count} of the table's items, such as {expected.First()}";
-    }
+    public static string? Compare(IEnumerable<SdkItem> table, IEnumerable<SdkItem> index) =>
+        ChaosTable.Compare(table.Where(static item => item.ContainsKey(ChaosTable.Writer)), index);
+
+    /// <summary>Returns the table's items.</summary>
+    /// <exception cref="ChaosException">A request keeps failing.</exception>
+    public Task<List<SdkItem>> ReadTable(CancellationToken cancel) =>
+        Read(nodes[0], client => Scan(client, index: null), cancel);
 
     /// <summary>Returns the differences.</summary>
     /// <exception cref="ChaosException">A request keeps failing.</exception>
@@ -31,7 +31,7 @@ internal sealed class IndexCheck(SdkConnections sdk)
                 async () =>
                 {
                     attempts++;
-                    var table = await Read(0, client => Scan(client, index: null), cancel);
+                    var table = await ReadTable(cancel);
                     items = table.Count;
                     differences = items == 0 ? ["The table is empty."] : await CompareAll(table, cancel);
                     return differences.Count == 0;
@@ -46,13 +46,9 @@ internal sealed class IndexCheck(SdkConnections sdk)
         }
     }
 
-    private static string Format(SdkItem item) => string.Join(' ', item
-        .Select(static attribute => $"{attribute.Key}={attribute.Value.S ?? attribute.Value.N}")
-        .Order(StringComparer.Ordinal));
-
-    private static async Task<List<SdkItem>> Scan(IAmazonDynamoDB client, ChaosIndex? index)
+    private async Task<List<SdkItem>> Scan(IAmazonDynamoDB client, ChaosIndex? index)
     {
-        var request = new ScanRequest(ChaosTable.Name)
+        var request = new ScanRequest(tableName)
         {
             IndexName = index?.Name,
             ConsistentRead = index is null,
@@ -69,14 +65,14 @@ internal sealed class IndexCheck(SdkConnections sdk)
         return items;
     }
 
-    private static async Task<List<SdkItem>> Query(
+    private async Task<List<SdkItem>> Query(
         IAmazonDynamoDB client, ChaosIndex index, List<SdkItem> table, bool isConsistent)
     {
         List<SdkItem> items = [];
         var partitions = table.Select(item => item.GetValueOrDefault(index.Partition)?.S).OfType<string>().Distinct();
         foreach (var partition in partitions)
         {
-            var request = new QueryRequest(ChaosTable.Name)
+            var request = new QueryRequest(tableName)
             {
                 IndexName = index.Name,
                 KeyConditionExpression = $"{index.Partition} = :partition",
@@ -107,7 +103,7 @@ internal sealed class IndexCheck(SdkConnections sdk)
         }
 
         List<string> differences = [];
-        for (var node = 0; node < sdk.Count; node++)
+        foreach (var node in nodes)
         {
             foreach (var (name, read) in reads)
                 if (Compare(table, await Read(node, read, cancel)) is { } difference)
@@ -117,13 +113,7 @@ internal sealed class IndexCheck(SdkConnections sdk)
         return differences;
     }
 
-    private async Task<List<SdkItem>> Read(
-        int node, Func<IAmazonDynamoDB, Task<List<SdkItem>>> read, CancellationToken cancel)
-    {
-        List<SdkItem>? items = null;
-        await Fleet.Until(
-            async () => (items = (await sdk.Send(node, read)).Response) is not null,
-            $"without faults, a scan or query still fails at {Testbed.NameOf(node)}", cancel);
-        return items!;
-    }
+    private Task<List<SdkItem>> Read(
+        int node, Func<IAmazonDynamoDB, Task<List<SdkItem>>> read, CancellationToken cancel) =>
+        sdk.Repeat(node, read, $"without faults, a scan or query still fails at {Testbed.NameOf(node)}", cancel);
 }

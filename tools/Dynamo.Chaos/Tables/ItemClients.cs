@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Core;
@@ -13,20 +12,17 @@ namespace Dynamo.Chaos.Tables;
 /// update that is applied twice shows as one value with two versions. The others use <c>PutItem</c> and
 /// <c>DeleteItem</c>, and have no version.
 /// </remarks>
-internal sealed class ItemClients(SdkConnections sdk)
+internal sealed class ItemClients(SdkConnections sdk, Func<long> now)
 {
     private const int Clients = 4, MaxPauseMilliseconds = 60;
     private const string Version = "revision";
     private static readonly string[] Shared = ["u0", "u1", "u2", "u3", "u4", "p5", "p6", "p7", "p8", "p9"];
 
-    private readonly long _started = Stopwatch.GetTimestamp();
     private readonly List<RegisterOperation> _history = [];
     private long _lastId;
 
     /// <summary>The operations that have ended. Read it only while no request is in flight.</summary>
     public IReadOnlyList<RegisterOperation> History => _history;
-
-    private long Now => (long)Stopwatch.GetElapsedTime(_started).TotalMicroseconds;
 
     /// <summary>Returns the first violation of linearizability on each item.</summary>
     public static IEnumerable<string> Check(IReadOnlyList<RegisterOperation> history) =>
@@ -127,7 +123,7 @@ internal sealed class ItemClients(SdkConnections sdk)
         while (!stop.IsCancellationRequested)
         {
             var key = Shared[random.Below(Shared.Length)];
-            var (operation, _) = client.Next(Interlocked.Increment(ref _lastId), key, Now);
+            var (operation, _) = client.Next(Interlocked.Increment(ref _lastId), key, now());
             client.OnResponse(await Send(random.Below(sdk.Count), operation), default);
             await Task.Delay(random.Below(MaxPauseMilliseconds), CancellationToken.None);
         }
@@ -148,14 +144,14 @@ internal sealed class ItemClients(SdkConnections sdk)
     }
 
     private RegisterOperation Begin(RegisterAction action, string key) =>
-        new() { Id = Interlocked.Increment(ref _lastId), Key = key, Action = action, Began = Now };
+        new() { Id = Interlocked.Increment(ref _lastId), Key = key, Action = action, Began = now() };
 
     private async Task<RegisterOperation> Send(int node, RegisterOperation operation)
     {
         var (outcome, item, _) = await sdk.Send(node, client => Execute(client, operation));
         var ended = operation with
         {
-            Ended = Now,
+            Ended = now(),
             Outcome = outcome,
             Value = operation.Action == RegisterAction.Get ? ChaosTable.NumberOf(item, ChaosTable.Writer) : 0,
             Version = ChaosTable.NumberOf(item, Version),

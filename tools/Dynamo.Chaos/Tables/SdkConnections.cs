@@ -1,4 +1,6 @@
 using System.Net;
+using System.Text;
+using System.Text.Json;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Amazon.Runtime;
@@ -11,6 +13,11 @@ namespace Dynamo.Chaos.Tables;
 internal sealed class SdkConnections : IDisposable
 {
     private const string FailedCondition = "ConditionalCheckFailed";
+
+    // A node without access keys checks only the form of a signature.
+    private static readonly string Authorization =
+        "AWS4-HMAC-SHA256 Credential=chaos/20260101/us-east-1/dynamodb/aws4_request, "
+        + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
 
     private readonly HttpClient _http;
     private readonly AmazonDynamoDBClient[] _clients;
@@ -80,6 +87,43 @@ internal sealed class SdkConnections : IDisposable
             if (OutcomeOf(error) is { } outcome) return (outcome, null, error);
             lock (_unexpected) _unexpected.Add($"{error.GetType().Name} instead of {typeof(T).Name}: {error.Message}");
             return (RegisterOutcome.Unknown, null, error);
+        }
+    }
+
+    /// <summary>Sends a request until it succeeds.</summary>
+    /// <exception cref="ChaosException">It keeps failing, which <paramref name="otherwise"/> describes.</exception>
+    public async Task<T> Repeat<T>(
+        int node, Func<IAmazonDynamoDB, Task<T>> request, string otherwise, CancellationToken cancel)
+        where T : class
+    {
+        T? response = null;
+        await Fleet.Until(async () => (response = (await Send(node, request)).Response) is not null, otherwise, cancel);
+        return response!;
+    }
+
+    /// <summary>Sends a request of the Streams API, which this SDK package lacks. Returns null if it fails.</summary>
+    public async Task<JsonElement?> SendToStreams(int node, string operation, object body)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, _clients[node].Config.ServiceURL);
+        request.Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body));
+        request.Content.Headers.ContentType = new("application/x-amz-json-1.0");
+        request.Headers.Add("X-Amz-Target", $"DynamoDBStreams_20120810.{operation}");
+        request.Headers.Add("X-Amz-Date", "20260101T000000Z");
+        request.Headers.TryAddWithoutValidation("Authorization", Authorization);
+        try
+        {
+            using var response = await _http.SendAsync(request);
+            var content = await response.Content.ReadAsByteArrayAsync();
+            if (response.IsSuccessStatusCode) return JsonElement.Parse(content);
+            var error = Encoding.UTF8.GetString(content);
+            if (response.StatusCode is not (HttpStatusCode.InternalServerError or HttpStatusCode.ServiceUnavailable)
+                && !error.Contains("#ThrottlingException", StringComparison.Ordinal))
+                lock (_unexpected) _unexpected.Add($"{operation} returned {(int)response.StatusCode}: {error}");
+            return null;
+        }
+        catch (NoResponseException)
+        {
+            return null;
         }
     }
 

@@ -12,28 +12,36 @@ namespace Dynamo.Chaos.Tables;
 /// <summary>Accounts in an indexed table, accessed through the AWS SDK, beside single-item writes.</summary>
 internal sealed class TableBank : Bank
 {
-    private const string Balance = "balance";
     private static readonly TimeSpan TouchPause = TimeSpan.FromMilliseconds(100), RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly SdkConnections _sdk;
     private readonly ItemClients _items;
     private readonly HotItemClients _hotItem;
+    private readonly StreamMirror _mirror = new();
+    private readonly RestoreCheck _restores;
 
     public TableBank(Fleet fleet)
     {
         _sdk = new SdkConnections(fleet.Testbed, fleet.Count);
-        _items = new ItemClients(_sdk);
-        _hotItem = new HotItemClients(_sdk);
+        _items = new ItemClients(_sdk, () => Now);
+        _hotItem = new HotItemClients(_sdk, () => Now);
+        _restores = new RestoreCheck(_sdk, fleet, () => Now);
     }
 
     public override IEnumerable<string> UnexpectedResponses => _sdk.UnexpectedResponses;
 
-    public override Task Create(CancellationToken cancel) => Fleet.Until(
-        async () => (await _sdk.Send(0, CreateIfMissing)).Response is not null, "the table cannot be created", cancel);
+    public override async Task Create(CancellationToken cancel)
+    {
+        await _sdk.Repeat(0, CreateIfMissing, "the table cannot be created", cancel);
+        await RestoreCheck.Enable(_sdk, ChaosTable.Name, cancel);
+        await _mirror.Open(_sdk, cancel);
+    }
 
     public override Task RunOtherClients(ChaosOptions options, CancellationToken stop) => Task.WhenAll(
         _items.Run(options.Seed + 4_000, stop),
         _hotItem.Run(stop),
+        _mirror.Run(_sdk.Count, options.Seed + 7_000, stop),
+        _restores.Run(stop),
         Touch(new Prng(options.Seed + 5_000), stop),
         AddIndex(TimeSpan.FromMinutes(options.Minutes / 2), new Prng(options.Seed + 6_000), stop));
 
@@ -52,7 +60,13 @@ internal sealed class TableBank : Bank
             async () => (await _sdk.Send(0, AddIndexIfMissing)).Response?.GlobalSecondaryIndexes
                 .TrueForAll(static index => index.IndexStatus == IndexStatus.ACTIVE) == true,
             "without faults, an index is still not active", cancel);
-        return [.. ItemClients.Check(_items.History), .. hotItem, .. await new IndexCheck(_sdk).Run(log, cancel)];
+        var indexes = new IndexCheck(_sdk, ChaosTable.Name, [.. Enumerable.Range(0, _sdk.Count)]);
+        return
+        [
+            .. ItemClients.Check(_items.History), .. hotItem, .. await indexes.Run(log, cancel),
+            .. await _mirror.Finish(() => indexes.ReadTable(cancel), log, cancel),
+            .. await _restores.Finish(new RestorePoint(History, _items.History, _hotItem.History), log, cancel),
+        ];
     }
 
     public override void Dispose() => _sdk.Dispose();
@@ -89,7 +103,7 @@ internal sealed class TableBank : Bank
     private static KeyAccess WithValue(KeyAccess get, SdkItem? item) => get with
     {
         Value = ChaosTable.NumberOf(item, ChaosTable.Writer),
-        Balance = ChaosTable.NumberOf(item, Balance),
+        Balance = ChaosTable.NumberOf(item, ChaosTable.Balance),
     };
 
     private static Update UpdateOf(KeyAccess put, long writer)
@@ -100,7 +114,7 @@ internal sealed class TableBank : Bank
         {
             TableName = ChaosTable.Name,
             Key = ChaosTable.KeyOf(put.Key),
-            UpdateExpression = $"{ChaosTable.SetValue}, {Balance} = :balance",
+            UpdateExpression = $"{ChaosTable.SetValue}, {ChaosTable.Balance} = :balance",
             ConditionExpression = ChaosTable.Condition(put.Condition, put.Expected, parameters),
             ExpressionAttributeValues = parameters,
         };
