@@ -1,7 +1,7 @@
 namespace Dynamo.Actors.Benchmarks.Tables;
 
 /// <summary>The schema and the numbered items of a benchmark table, as DynamoDB JSON.</summary>
-/// <param name="Name">The table's name. The table "indexed" has two global indexes and a local one.</param>
+/// <param name="Name">The table's name. "indexed" has two global indexes and a local one, "streamed" a stream.</param>
 /// <param name="Items">The number of items.</param>
 /// <param name="PerPartition">The number of items of each partition key.</param>
 /// <param name="ValueBytes">The length of each item's payload.</param>
@@ -23,6 +23,9 @@ internal sealed record TableLayout(string Name, long Items, int PerPartition, in
         {"AttributeName":"score","AttributeType":"N"},
         """;
 
+    private const string Stream =
+        """ "StreamSpecification":{"StreamEnabled":true,"StreamViewType":"NEW_AND_OLD_IMAGES"}, """;
+
     // Values are slices of this string, so that they differ without being generated for each request.
     private static readonly string Letters = Random.Shared.GetString("abcdefghijklmnopqrstuvwxyz", 1 << 20);
 
@@ -32,6 +35,7 @@ internal sealed record TableLayout(string Name, long Items, int PerPartition, in
     /// <summary>The CreateTable request.</summary>
     public string Definition => $$"""
         { {{Table}}, "BillingMode":"PAY_PER_REQUEST", {{(IsIndexed ? Indexes : "")}}
+          {{(Name == "streamed" ? Stream : "")}}
           "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"},{"AttributeName":"sk","KeyType":"RANGE"}],
           "AttributeDefinitions":[{{(IsIndexed ? IndexAttributes : "")}}
             {"AttributeName":"pk","AttributeType":"S"},{"AttributeName":"sk","AttributeType":"N"}] }

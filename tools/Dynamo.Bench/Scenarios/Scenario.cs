@@ -87,6 +87,19 @@ internal sealed record Scenario(
             Schedule = DynamoDbScenario.Schedule,
         },
         new(
+            "dynamodb-streams", false, "PutItem with and without a stream, the delay of records, and idle streams",
+            StreamsScenario.Round)
+        {
+            SkipReason = static () => OperatingSystem.IsWindows() ? "dynamodb-streams requires POSIX signals." : null,
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new(
+            "dynamodb-restore", false, "time and peak memory to restore, export and import 100,000 items",
+            RestoreScenario.Round)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new(
             "availability", false, "500 requests a second while nodes freeze, restart, crash and join, beside etcd",
             AvailabilityScenario.Round)
         {
@@ -193,6 +206,7 @@ internal sealed record Scenario(
         .. TransactionsScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
+        StreamsScenario.Comparison,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
         .. JournalQueriesScenario.Comparisons,
@@ -206,6 +220,7 @@ internal sealed record Scenario(
         new("idle", Sample.Processors, 0.05),
         .. AvailabilityScenario.Limits,
         PatternsScenario.Limit,
+        .. StreamsScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
     ];

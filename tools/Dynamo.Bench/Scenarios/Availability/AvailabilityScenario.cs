@@ -50,11 +50,12 @@ internal static class AvailabilityScenario
             env with { ServesDynamoDb = isTable }, env.Nodes, env.Engine, cancel, more: joins);
         var nodes = Enumerable.Range(0, env.Nodes + joins)
             .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
+        var table = new TableWorkload(hasStream: false);
         await using var load = new BalancedLoad(
-            isTable ? new TableWorkload() : new BucketWorkload(), nodes, env.Peers.Keys ?? DefaultItems);
+            isTable ? table : new BucketWorkload(), nodes, env.Peers.Keys ?? DefaultItems);
         var events = new ClusterEvents(env, fleet, load, cancel);
         await events.WhenSafeToStop();
-        if (isTable) await load.Prepare(() => TableWorkload.CreateTable(nodes[0]), cancel);
+        if (isTable) await load.Prepare(() => table.CreateTable(nodes[0]), cancel);
         else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
         await load.Start(env.Nodes, cancel);
         await Pause(env.WarmUp, cancel);
@@ -111,7 +112,8 @@ internal static class AvailabilityScenario
         }
     }
 
-    private static async Task<Sample> Measure(
+    /// <summary>Records the load during an event and the recovery from it, or without one.</summary>
+    public static async Task<Sample> Measure(
         BenchEnvironment env, BalancedLoad load, string name, Func<Task>? action, CancellationToken cancel)
     {
         var (began, cpu) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime);
@@ -131,7 +133,8 @@ internal static class AvailabilityScenario
         }
     }
 
-    private static async Task FreezeNode(
+    /// <summary>Suspends a node, to which the load sends nothing meanwhile.</summary>
+    public static async Task FreezeNode(
         BenchEnvironment env, BalancedLoad load, int node, ChildProcess process, CancellationToken cancel)
     {
         load.Avoid(node);

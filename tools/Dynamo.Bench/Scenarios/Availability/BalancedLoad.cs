@@ -71,10 +71,16 @@ internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, i
         return record;
     }
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Ends the load and the health checks.</summary>
+    public Task Stop()
     {
         _isStopping = true;
-        await Task.WhenAll(_loops);
+        return Task.WhenAll(_loops);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Stop();
         _requests.Dispose();
         _checks.Dispose();
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 
 namespace Dynamo.Bench.Scenarios.Availability;
@@ -36,8 +37,17 @@ internal abstract class HttpWorkload
 }
 
 /// <summary>Consistent GetItem and PutItem on nodes without access keys.</summary>
-internal sealed class TableWorkload : HttpWorkload
+/// <param name="hasStream">Whether the table has a stream, and each item the attribute <see cref="Sent"/>.</param>
+internal sealed class TableWorkload(bool hasStream) : HttpWorkload
 {
+    public const string Table = "bench";
+
+    /// <summary>The attribute with the <see cref="Stopwatch"/> timestamp of an item's write.</summary>
+    public const string Sent = "sent";
+
+    private const string Stream =
+        """ "StreamSpecification":{"StreamEnabled":true,"StreamViewType":"NEW_AND_OLD_IMAGES"}, """;
+
     private static readonly string Authorization =
         "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, "
         + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
@@ -46,8 +56,9 @@ internal sealed class TableWorkload : HttpWorkload
 
     public override (int Items, int InFlight) Batches => (25, 9);
 
-    public static HttpRequestMessage CreateTable(Uri node) => Call(node, "CreateTable", """
-        { "TableName":"bench", "BillingMode":"PAY_PER_REQUEST", "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
+    public HttpRequestMessage CreateTable(Uri node, string name = Table) => Call(node, "CreateTable", $$"""
+        { "TableName":"{{name}}", "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
+          "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
           "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"}] }
         """);
 
@@ -59,13 +70,17 @@ internal sealed class TableWorkload : HttpWorkload
 
     public override HttpRequestMessage PutBatch(Uri node, int[] items)
     {
-        var puts = string.Join(',', items.Select(static item => $$"""{"PutRequest":{ {{Item(item)}} } }"""));
+        var puts = string.Join(',', items.Select(item => $$"""{"PutRequest":{ {{Item(item)}} } }"""));
         return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"bench":[{{puts}}]} }""");
     }
 
-    public override bool IsPartial(byte[] response) => HasItem(response);
+    public override bool IsPartial(byte[] response) => response.AsSpan().IndexOf("\"PutRequest\""u8) >= 0;
 
-    private static string Item(int item) => $$""" "Item":{"pk":{"S":"k{{item}}"},"payload":{"S":"{{Value()}}"} }""";
+    private string Item(int item)
+    {
+        var sent = hasStream ? $$""" "{{Sent}}":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
+        return $$""" "Item":{"pk":{"S":"k{{item}}"},{{sent}}"payload":{"S":"{{Value()}}"} }""";
+    }
 
     private static HttpRequestMessage Call(Uri node, string operation, string json)
     {
