@@ -46,6 +46,12 @@ public sealed partial class VirtualCluster
     /// <summary>A filter called for every message sent; returning false drops the message.</summary>
     public Func<NodeId, NodeId, Message, bool> Wire { get; set; } = static (_, _, _) => true;
 
+    /// <summary>The time that a message takes from one node to another.</summary>
+    public Func<NodeId, NodeId, TimeSpan> MessageTime { get; set; } = static (_, _) => Latency;
+
+    /// <summary>The time that a write takes to become durable, for the nodes whose disk is slow.</summary>
+    public Dictionary<NodeId, TimeSpan> SyncTimes { get; } = [];
+
     /// <summary>Per-node overrides of the format level, applied at the node's next start.</summary>
     public Dictionary<NodeId, int> FormatLevels { get; } = [];
 
@@ -307,14 +313,15 @@ public sealed partial class VirtualCluster
         {
             case Effect.Send send:
                 if (!Wire(self, send.To, send.Message) || _cuts.Contains((self, send.To))) break;
-                At(Now + Latency, () =>
+                At(Now + MessageTime(self, send.To), () =>
                 {
                     if (!_cuts.Contains((self, send.To)))
                         Step(send.To, (machine, effects) => machine.OnMessage(self, send.Message, Now, effects));
                 });
                 break;
             case Effect.Write write:
-                node.Store.Enqueue(write.Changes, result => At(Now + Latency, () =>
+                var syncTime = SyncTimes.GetValueOrDefault(self, Latency);
+                node.Store.Enqueue(write.Changes, result => At(Now + syncTime, () =>
                 {
                     if (node.Run == run)
                         Step(self, (machine, effects) => machine.OnWritten(write.Id, result, Now, effects));
