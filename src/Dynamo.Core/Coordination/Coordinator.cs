@@ -293,6 +293,7 @@ public sealed class Coordinator : INodeMachine
         if (request.IsOpen) Open--;
         if (request is InFlightCommit { IsOpen: true }) effects.Observe(new Observation.TransactionsOpen(--_openCommits));
         if (request is InFlightCommit { IsOpen: true } commit) _transactions.Remove(commit.Weight);
+        if (request is InFlightScan { IsOpen: true }) _node.OpenScans--;
         request.IsOpen = false;
         var replyTo = request.Origin.ReplyTo;
         if (replyTo.IsOwnClient)
@@ -368,6 +369,7 @@ public sealed class Coordinator : INodeMachine
         _transactions.Add(weight);
         if (request.IsOpen = requested is not ListRequest) Open++;
         if (request is InFlightCommit) effects.Observe(new Observation.TransactionsOpen(++_openCommits));
+        if (request is InFlightScan) _node.OpenScans++;
         request.SetDeadline(now, remaining);
         // With an outdated ring, reads would miss data and writes would go to former owners. Until the ring is
         // confirmed, client requests are held and forwarded ones are returned to their sender.

@@ -7,7 +7,7 @@ namespace Dynamo.Core;
 internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, ScanRequest request)
     : InFlightPage(node, origin, "scan", request.Timeout, request.Limit)
 {
-    private const int MaxBatch = 64, BatchGrowth = 4, BatchAfterPoll = 16;
+    private const int MaxBatch = 64, BatchGrowth = 4, BatchAfterPoll = 16, MaxReadsPerNode = 256;
 
     // The first partition whose items are not all in the page, and the one before which the page ends at the latest.
     private int _next = request.From.Partition.Index;
@@ -119,10 +119,21 @@ internal sealed class InFlightScan(CoordinatingNode node, RequestOrigin origin, 
     private int NextBatchSize()
     {
         var most = Math.Clamp(_completed * BatchGrowth, _poll == PollState.Ended ? BatchAfterPoll : 1, MaxBatch);
+        most = Math.Min(most, FairShare());
         if (Items.Count == 0) return most;
         var byCount = (long)_completed * Room / Items.Count;
         var bySize = _completed * (RangeReadRequest.PageBytes - ItemBytes) / ItemBytes;
         return (int)Math.Min(Math.Min(byCount, bySize) + 1, most);
+    }
+
+    // A read that queues for longer than the replica timeout is sent again, so a burst of scans would multiply its own
+    // work. Distant voters need more reads in flight to stay busy.
+    private int FairShare()
+    {
+        var (view, settings) = (Node.View!, Node.Settings);
+        var distance = view.Ways.IsEmpty ? 1
+            : view.Ways.Keys.Max(peer => view.HedgeDelayTo(peer, settings)) / view.HedgeDelayTo(Node.Self, settings);
+        return (int)Math.Clamp(MaxReadsPerNode * distance / Node.OpenScans, 1, MaxBatch);
     }
 
     private Key ScopeOf(int partition) =>

@@ -181,6 +181,9 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public ContendedKeys Contended { get; } = new();
 
+    /// <summary>The number of bucket scans that have yet to respond.</summary>
+    public int OpenScans { get; set; }
+
     /// <summary>The latest cluster view. No request starts while it is null.</summary>
     public ClusterView? View { get; set; }
 }
