@@ -31,6 +31,20 @@ public sealed class BoundedWorkTests : SharedClusterTest
     }
 
     [Fact]
+    public void A_legacy_filter_does_not_read_the_item_once_for_each_condition()
+    {
+        // The attributes that the item lacks are the most expensive to look up.
+        var conditions = Join(
+            2 * Width, static i => $"'a{i}':{{'ComparisonOperator':'{(i < Width ? "NOT_NULL" : "NULL")}'}}");
+        var filter = LegacyConditions.Read(Json($"{{'QueryFilter':{{{conditions}}}}}"), "QueryFilter")!;
+        using var memory = new CountingMemory(WideItem());
+
+        // That is at most 100 reads for each condition, where a pass over the item takes thousands.
+        Assert.True(filter.Matches(Item.FromBytes(memory.Memory)));
+        Assert.InRange(memory.Reads, 1, 2 * MaxReads);
+    }
+
+    [Fact]
     public void An_update_does_not_read_the_item_once_for_each_action()
     {
         var actions = Join(Width, static i => $"'a{i}':{{'Action':'ADD','Value':{{'N':'1'}}}}");
