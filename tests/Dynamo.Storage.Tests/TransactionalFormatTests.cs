@@ -47,6 +47,30 @@ public sealed class TransactionalFormatTests : IDisposable
         Assert.Equal(expected, FormatOf(_data));
     }
 
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(10, true)]
+    [InlineData(200_000, true)]
+    public void A_pending_change_raises_the_format_and_is_indexed_until_it_is_cleared(int imageBytes, bool isDeleted)
+    {
+        var log = new LogId(7, Shards: 1);
+        var range = new IndexRange(Sorted.Bucket, LogId.Field, log.Term(), log.Term());
+        var cleared = ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(40), 2, isDeleted ? null : new Value()));
+        var pending = cleared.With(null, [new CapturedChange(log, 40, 2, new Value { Body = new byte[imageBytes] }, null)]);
+        using (var engine = SqliteEngine.Open(_data.Options))
+        {
+            engine.Store(Put(Sorted, Stored(1) with { Record = pending }));
+            Assert.Single(engine.ScanIndex(range, 2));
+        }
+
+        Assert.Equal(9, FormatOf(_data));
+        using var reopened = SqliteEngine.Open(_data.Options);
+        Assert.Equal(pending, reopened.Read(P0, Sorted).Stored!.Record);
+        Assert.Single(reopened.ScanIndex(range, 2));
+        reopened.Store(Put(Sorted, Stored(1) with { Record = cleared }));
+        Assert.Empty(reopened.ScanIndex(range, 2));
+    }
+
     [Fact]
     public void The_bounds_of_a_partition_key_find_its_items_in_both_directions()
     {

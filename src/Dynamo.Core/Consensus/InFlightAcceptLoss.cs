@@ -22,10 +22,8 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
 
         var body = new WireWriter();
         body.Signed(generation);
-        var write = new ConsistentOperation(OperationKind.Write, Value: new Value { Body = body.WrittenMemory });
-        Call(LogShard.GenerationKey(request.Type), write, result => Result ??= result.Failure is null
-            ? new Stored(ReadOnlyMemory<byte>.Empty, [])
-            : new NotReady($"The change logs of {request.Type} have not been reset yet. Repeat the request."));
+        StoreGeneration(
+            new ConsistentOperation(OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = body.WrittenMemory }));
     }
 
     protected override void Begin()
@@ -33,4 +31,13 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
         Effects.Send(Node.Self, new AcceptLoss(Origin.Id, request.Type, (RequestDeadline - Now) * 0.9));
         WakeAt(RequestDeadline, () => Result ??= LossRecovery.NotLoaded(Node.Self));
     }
+
+    // Unlike a plain write, a compare-and-set that is delayed cannot replace the generation of a later loss.
+    private void StoreGeneration(ConsistentOperation swap) => Call(LogShard.GenerationKey(request.Type), swap, result =>
+    {
+        if (result.Failure is not null)
+            Result ??= new NotReady($"The change logs of {request.Type} have not been reset yet. Repeat the request.");
+        else if (swap.Value!.Equals(result.Record.Siblings[0].Value)) Result ??= new Stored(ReadOnlyMemory<byte>.Empty, []);
+        else StoreGeneration(swap with { Condition = WriteCondition.Unchanged, Version = ConsistentRow.VersionOf(result.Record) });
+    });
 }

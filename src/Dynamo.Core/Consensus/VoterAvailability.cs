@@ -11,6 +11,7 @@ internal sealed class VoterAvailability(CoordinatingNode node)
 
     private readonly Dictionary<NodeId, (Instant Until, bool IsStopping)> _avoided = [];
     private readonly VoterProbes _probes = new(node);
+    private Instant _slowUntil;
 
     /// <inheritdoc cref="VoterProbes.Send"/>
     public void Probe(NodeId voter, Instant now, Effects effects) => _probes.Send(voter, now, effects);
@@ -25,6 +26,12 @@ internal sealed class VoterAvailability(CoordinatingNode node)
 
     /// <summary>Forgets what was known about a voter's previous process.</summary>
     public void OnRestarted(NodeId voter) => _avoided.Remove(voter);
+
+    /// <summary>Notes that a voter has reported slow rounds.</summary>
+    public void OnSlowRounds(Instant now) => _slowUntil = ExpiryFrom(now);
+
+    /// <summary>Returns whether rounds have recently taken much longer than the hedge delay.</summary>
+    public bool AreRoundsSlow(Instant now) => now < _slowUntil;
 
     public bool IsStopping(NodeId voter, Instant now) => HasEntry(voter, now) && _avoided[voter].IsStopping;
 

@@ -63,6 +63,9 @@ internal sealed class VoterCall(
     // A large transaction makes its own voters suspect, and each change of proposer stores a row once more.
     private bool IsPartOfLargeRequest => !operation.IsWrite && request.Bytes >= 1 << 20;
 
+    // A late probe means little beside a slow round, and a second proposer would preempt the first again and again.
+    private bool KeepsProposer => operation.IsTransactional && Node.Voters.AreRoundsSlow(request.Now);
+
     private int Majority => (_owners / 2) + 1;
 
     private QuorumKind Quorum => request.IsReadOnly ? QuorumKind.PR : QuorumKind.PW;
@@ -109,6 +112,7 @@ internal sealed class VoterCall(
         if (operation.IsWrite && (reply.WasPreempted || Node.Contended.Contains(key, _sentAt)))
             Node.Contended.Add(key, request.Now + (HedgeDelay * 2));
 
+        if (reply.Status == CallStatus.Queued) Node.Voters.OnSlowRounds(request.Now);
         switch (reply.Status)
         {
             case CallStatus.Done or CallStatus.FailedOnExistingKey or CallStatus.FailedOnAbsentKey or CallStatus.Locked
@@ -186,7 +190,7 @@ internal sealed class VoterCall(
 
         // The values of a large transaction delay the probe too.
         if (now < _sentAt + TimeSpan.FromMicroseconds(request.Bytes)) return;
-        if (!IsWriting && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
+        if (!IsWriting && !KeepsProposer && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
     }
 
     private void GiveUpVoter()
@@ -207,7 +211,7 @@ internal sealed class VoterCall(
         while (_candidates.Count > 0)
         {
             // Only a probe ends a suspicion.
-            var index = IsPartOfLargeRequest ? 0 : Math.Max(0, FirstResponsive());
+            var index = IsPartOfLargeRequest || KeepsProposer ? 0 : Math.Max(0, FirstResponsive());
             for (var i = 0; i < index; i++) Node.Voters.Probe(_candidates[i].Voter, request.Now, request.Effects);
             var next = _candidates[index];
             _candidates.RemoveAt(index);
