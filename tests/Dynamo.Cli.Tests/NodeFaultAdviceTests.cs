@@ -8,7 +8,7 @@ using Dynamo.Telemetry;
 
 namespace Dynamo.Cli.Tests;
 
-/// <summary>What an operator sees of missing contacts, a diverged node and a violated invariant.</summary>
+/// <summary>Operator advice for missing contacts, a diverged node and a violated invariant.</summary>
 [Trait("Speed", "Slow")]
 public sealed class NodeFaultAdviceTests
 {

@@ -7,8 +7,12 @@ namespace Dynamo.Prerequisites;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class Boto3FactAttribute : FactAttribute
 {
-    /// <summary>Skips the test unless <c>python3</c> is on the PATH and has boto3 1.28, which reads endpoints from the environment.</summary>
-    public Boto3FactAttribute() => Skip = SkipReasons.OnPath("python3") && HasBoto3() ? null : "Needs python3 with boto3 1.28 or later.";
+    /// <summary>
+    /// Skips the test unless <c>python3</c> is on the PATH and has boto3 1.28, which reads endpoints from the
+    /// environment.
+    /// </summary>
+    public Boto3FactAttribute() => Skip =
+        SkipReasons.OnPath("python3") && HasBoto3() ? null : "Needs python3 with boto3 1.28 or later.";
 
     private static bool HasBoto3()
     {

@@ -56,7 +56,8 @@ public sealed class TransactionalFormatTests : IDisposable
         var log = new LogId(7, Shards: 1);
         var range = new IndexRange(Sorted.Bucket, LogId.Field, log.Term(), log.Term());
         var cleared = ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(40), 2, isDeleted ? null : new Value()));
-        var pending = cleared.With(null, [new CapturedChange(log, 40, 2, new Value { Body = new byte[imageBytes] }, null)]);
+        var pending = cleared.With(
+            null, [new CapturedChange(log, 40, 2, new Value { Body = new byte[imageBytes] }, null)]);
         using (var engine = SqliteEngine.Open(_data.Options))
         {
             engine.Store(Put(Sorted, Stored(1) with { Record = pending }));

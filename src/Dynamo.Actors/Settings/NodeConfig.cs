@@ -329,7 +329,8 @@ public sealed record NodeConfig
         var settings = new NodeSettings
         {
             RequestTimeout = reader.Duration("dynamo.requests.timeout", millisecond, TimeSpan.FromHours(1)),
-            StreamRetention = reader.Duration("dynamo.dynamodb.stream-retention", TimeSpan.FromMinutes(1), TimeSpan.FromDays(35)),
+            StreamRetention = reader.Duration(
+                "dynamo.dynamodb.stream-retention", TimeSpan.FromMinutes(1), TimeSpan.FromDays(35)),
             ReplicaTimeout = reader.Duration("dynamo.requests.replica-timeout", millisecond, TimeSpan.FromMinutes(1)),
             MaxRequestsInFlight = (int)reader.Number("dynamo.requests.max-in-flight", 1, 1_000_000),
             MinRequestsInFlight = (int)reader.Number("dynamo.requests.min-in-flight", 1, 1_000_000),

@@ -1,7 +1,9 @@
 namespace Dynamo.Core;
 
 /// <summary>An administrator's request to accept a loss, which <see cref="LossRecovery"/> executes.</summary>
-/// <remarks>A loss can remove pages of change logs, so it gives the type a new <see cref="LogExtent.Generation"/>.</remarks>
+/// <remarks>
+/// A loss can remove pages of change logs, so it gives the type a new <see cref="LogExtent.Generation"/>.
+/// </remarks>
 internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin origin, AcceptLossRequest request)
     : InFlightCalls(node, origin, "accept_loss", request.Timeout)
 {
@@ -23,7 +25,8 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
         var body = new WireWriter();
         body.Signed(generation);
         StoreGeneration(
-            new ConsistentOperation(OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = body.WrittenMemory }));
+            new ConsistentOperation(
+                OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = body.WrittenMemory }));
     }
 
     protected override void Begin()
@@ -37,7 +40,10 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
     {
         if (result.Failure is not null)
             Result ??= new NotReady($"The change logs of {request.Type} have not been reset yet. Repeat the request.");
-        else if (swap.Value!.Equals(result.Record.Siblings[0].Value)) Result ??= new Stored(ReadOnlyMemory<byte>.Empty, []);
-        else StoreGeneration(swap with { Condition = WriteCondition.Unchanged, Version = ConsistentRow.VersionOf(result.Record) });
+        else if (swap.Value!.Equals(result.Record.Siblings[0].Value))
+            Result ??= new Stored(ReadOnlyMemory<byte>.Empty, []);
+        else
+            StoreGeneration(
+                swap with { Condition = WriteCondition.Unchanged, Version = ConsistentRow.VersionOf(result.Record) });
     });
 }

@@ -1,7 +1,9 @@
 namespace Dynamo.Core;
 
 /// <summary>The coordinator's side of a get or write of one consistent key.</summary>
-/// <remarks>A write that a voter has rejected because the key is locked or backlogged is sent again until its deadline.</remarks>
+/// <remarks>
+/// A write that a voter has rejected because the key is locked or backlogged is sent again until its deadline.
+/// </remarks>
 internal sealed class InFlightConsistent : InFlightCalls
 {
     private static readonly TimeSpan FirstLockWait = TimeSpan.FromMilliseconds(2);

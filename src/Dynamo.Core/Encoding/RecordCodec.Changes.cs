@@ -108,7 +108,8 @@ public static partial class RecordCodec
     private static Value? CurrentImage(ImmutableArray<Sibling> siblings) =>
         siblings is [var only] ? CapturedChange.ImageOf(only.Value) : null;
 
-    private static void WritePending(WireWriter to, ImmutableArray<CapturedChange> changes, ImmutableArray<Sibling> siblings)
+    private static void WritePending(
+        WireWriter to, ImmutableArray<CapturedChange> changes, ImmutableArray<Sibling> siblings)
     {
         if (changes.IsEmpty) return;
         var body = new WireWriter((64 * changes.Length) + (int)changes.Sum(static change => change.Bytes));
@@ -177,6 +178,9 @@ public static partial class RecordCodec
         if (kind > ImpliedImage || (kind == ImpliedImage && implied is null)) from.Fail("An image is malformed.");
         if (kind != InlineImage) return kind == ImpliedImage ? implied : null;
         var bytes = from.Bytes(MaxBodyBytes);
-        return new Value { Body = source.IsEmpty ? Copy.Of(bytes) : source[(from.Position - bytes.Length)..from.Position] };
+        return new Value
+        {
+            Body = source.IsEmpty ? Copy.Of(bytes) : source[(from.Position - bytes.Length)..from.Position],
+        };
     }
 }

@@ -48,7 +48,9 @@ public abstract record Observation
     /// <summary>The intents in this node's rows, and the transactions among them that recovery has failed to end.</summary>
     internal sealed record LocksHeld(int LockedKeys, int StalledTransactions) : Observation;
 
-    /// <summary>The number of this node's rows that have unpublished changes, and the age of the oldest change.</summary>
+    /// <summary>
+    /// The number of this node's rows that have unpublished changes, and the age of the oldest change.
+    /// </summary>
     internal sealed record ChangesPending(int Keys, TimeSpan Lag) : Observation;
 
     /// <summary>This node resolved an intent that its coordinator had left behind.</summary>

@@ -223,7 +223,8 @@ public static partial class WireCodec
             Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
         MessageTag.BallotRequest => new BallotRequest(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from)),
         MessageTag.PublishChanges => new PublishChanges(
-            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue), from.Bool()),
+            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue),
+            from.Bool()),
         MessageTag.PaxosRead => new PaxosRead(Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch)),
         MessageTag.PaxosReply => new PaxosReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),
@@ -299,7 +300,8 @@ public static partial class WireCodec
     private static ConsistentReply ReadConsistentReply(ref WireReader from)
     {
         var reply = new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.Backlogged), from.Fixed64(), RecordCodec.ReadRecord(ref from));
+            Id(ref from), from.Number(), Enum(ref from, CallStatus.Backlogged), from.Fixed64(),
+            RecordCodec.ReadRecord(ref from));
         return reply.Status == CallStatus.Rows ? reply with { Rows = RangeRows(ref from) } : reply;
     }
 

@@ -32,9 +32,10 @@ internal sealed record LogExtentRequest(string Bucket, LogId Log, bool Drains) :
 internal sealed record ReadLogRequest(string Bucket, LogId Log, int Shard, long Page, int MaxPages = 1000)
     : LogRequest(Bucket, Log)
 {
-    public override Outcome? Validate() => base.Validate() ?? (Shard < 0 || Shard >= Log.Shards || Page < 0 || MaxPages < 1
-        ? new BadRequest($"A log of {Log.Shards} shards has no {MaxPages} pages from page {Page} of shard {Shard}.")
-        : null);
+    public override Outcome? Validate() =>
+        base.Validate() ?? (Shard < 0 || Shard >= Log.Shards || Page < 0 || MaxPages < 1
+            ? new BadRequest($"A log of {Log.Shards} shards has no {MaxPages} pages from page {Page} of shard {Shard}.")
+            : null);
 }
 
 /// <summary>A request to delete the oldest pages of a log. The outcome is the <see cref="LogExtent"/>.</summary>
@@ -72,7 +73,8 @@ internal sealed record LogExtent(
     public long Bytes => Ends.Sum(static end => end.Bytes) - Starts.Sum(static start => start.Bytes);
 
     public bool Equals(LogExtent? other) => other is not null && Starts.SequenceEqual(other.Starts)
-        && Ends.SequenceEqual(other.Ends) && (Generation, Time, IsPurged) == (other.Generation, other.Time, other.IsPurged);
+        && Ends.SequenceEqual(other.Ends)
+        && (Generation, Time, IsPurged) == (other.Generation, other.Time, other.IsPurged);
 
     public override int GetHashCode() => (int)Time;
 }
@@ -129,7 +131,8 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
         return to.WrittenMemory;
     }
 
-    public bool Equals(LogPage? other) => other is not null && Time == other.Time && Entries.SequenceEqual(other.Entries);
+    public bool Equals(LogPage? other) =>
+        other is not null && Time == other.Time && Entries.SequenceEqual(other.Entries);
 
     public override int GetHashCode() => (int)Time;
 }

@@ -13,7 +13,9 @@ internal readonly record struct LogId(ulong Value, int Shards)
 
     public const int MaxShards = 64;
 
-    /// <summary>The index field of <see cref="Term"/>. Fields in metadata are lowercase, so none has this name.</summary>
+    /// <summary>
+    /// The index field of <see cref="Term"/>. Fields in metadata are lowercase, so none has this name.
+    /// </summary>
     public const string Field = "Log_bin";
 
     /// <summary>Returns the index term of the rows that have a pending change or an intent for this log.</summary>

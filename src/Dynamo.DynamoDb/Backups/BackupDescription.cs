@@ -73,6 +73,7 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
         json.WriteString("BackupStatus", IsDeleted ? "DELETED" : backup.Filling is null ? "AVAILABLE" : "CREATING");
         json.WriteString("BackupType", TypeOf(backup));
         json.WriteTime("BackupCreationDateTime", Entry.CreatedAt);
-        if (backup.History is { } history) json.WriteTime("BackupExpiryDateTime", Entry.CreatedAt.AddDays(history.RecoveryDays));
+        if (backup.History is { } history)
+            json.WriteTime("BackupExpiryDateTime", Entry.CreatedAt.AddDays(history.RecoveryDays));
     }
 }

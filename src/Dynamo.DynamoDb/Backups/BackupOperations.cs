@@ -18,7 +18,8 @@ internal static class BackupOperations
             var id = Guid.NewGuid().ToString();
             var created = source.WithoutHistory().WithId(id) with
             {
-                Archived = new ArchiveEntry(ArchiveEntry.IdOf(job.RestoredTo, id), backupName, job.RestoredTo, source.Id),
+                Archived = new ArchiveEntry(
+                    ArchiveEntry.IdOf(job.RestoredTo, id), backupName, job.RestoredTo, source.Id),
                 Filling = job,
             };
             await call.Catalog.AddToArchive(created).ConfigureAwait(false);
@@ -46,7 +47,9 @@ internal static class BackupOperations
                 && string.CompareOrdinal(backup.BackupArn, after) > 0)
             .OrderBy(static backup => backup.BackupArn, StringComparer.Ordinal).Take(limit + 1).ToList();
         call.Response.WriteObjects(
-            "BackupSummaries", backups.Take(limit), backup => new BackupDescription(call.Response, backup).WriteSummary());
+            "BackupSummaries",
+            backups.Take(limit),
+            backup => new BackupDescription(call.Response, backup).WriteSummary());
         if (backups.Count > limit) call.Response.WriteString("LastEvaluatedBackupArn", backups[limit - 1].BackupArn);
     }
 
@@ -72,7 +75,8 @@ internal static class BackupOperations
     {
         var arn = request.RequiredString("BackupArn", MinArnLength, MaxArnLength);
         request.ThrowIfInvalid();
-        if (arn.Split("/backup/") is not [var tableArn, { Length: > 0 and < 64 } id] || RequestReader.TableOfArn(tableArn) is null)
+        if (arn.Split("/backup/") is not [var tableArn, { Length: > 0 and < 64 } id]
+            || RequestReader.TableOfArn(tableArn) is null)
             throw ApiException.Validation("Invalid Backup ARN");
         var table = request.TableNameOf(tableArn, "backupArn");
         request.ThrowIfInvalid();
@@ -82,12 +86,15 @@ internal static class BackupOperations
     public static async Task<TableDefinition> Find(ApiCall call, Key key) =>
         await call.Catalog.Read(key).ConfigureAwait(false) is { IsBackup: true } backup ? backup : throw NotFound();
 
-    /// <summary>Returns a table that serves requests, or throws the error that the backup operations have for others.</summary>
+    /// <summary>
+    /// Returns a table that serves requests, or throws the error that the backup operations have for others.
+    /// </summary>
     public static async Task<TableDefinition> ReadTable(ApiCall call, string name) =>
         await call.Catalog.Read(name).ConfigureAwait(false) switch
         {
             null => throw TableNotFound(name),
-            { IsServing: false } => throw new ApiException("TableInUseException", $"Table is being created or deleted: {name}"),
+            { IsServing: false } =>
+                throw new ApiException("TableInUseException", $"Table is being created or deleted: {name}"),
             var table => table,
         };
 

@@ -42,7 +42,8 @@ internal static class CopySource
     public static async Task Release(Catalog catalog, CopyJob job)
     {
         if (await Find(catalog, job).ConfigureAwait(false) is not { } source) return;
-        await catalog.TryChange(source, current => current with { Holds = current.Holds.RemoveAll(hold => hold.Id == job.Id) })
+        await catalog.TryChange(
+            source, current => current with { Holds = current.Holds.RemoveAll(hold => hold.Id == job.Id) })
             .ConfigureAwait(false);
     }
 
@@ -72,5 +73,6 @@ internal static class CopySource
         new(id, source.Name, source.Id, time) { From = from, Generation = source.History!.Generation };
 
     private static ApiException Changed(TableDefinition source) => new(
-        "TableInUseException", $"The table {source.Name} was deleted, or its history has just changed. Repeat the request.");
+        "TableInUseException",
+        $"The table {source.Name} was deleted, or its history has just changed. Repeat the request.");
 }

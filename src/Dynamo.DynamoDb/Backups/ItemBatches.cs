@@ -8,7 +8,8 @@ namespace Dynamo.DynamoDb;
 /// <param name="store">The store.</param>
 /// <param name="table">The target, whose indexes the items get.</param>
 /// <param name="persist">Runs a request until it succeeds.</param>
-internal sealed class ItemBatches(SweepStore store, TableDefinition table, Func<Func<Task<Outcome>>, Task<Outcome>> persist)
+internal sealed class ItemBatches(
+    SweepStore store, TableDefinition table, Func<Func<Task<Outcome>>, Task<Outcome>> persist)
 {
     private const int MaxItems = 32, MaxBytes = 48 << 10;
 
@@ -34,7 +35,8 @@ internal sealed class ItemBatches(SweepStore store, TableDefinition table, Func<
                 batchBytes = stored?.Body.Length ?? 0;
             }
 
-            batches[^1].Add(new TransactionAction(key, stored is null ? ActionKind.Delete : ActionKind.Put, Value: stored));
+            batches[^1].Add(
+                new TransactionAction(key, stored is null ? ActionKind.Delete : ActionKind.Put, Value: stored));
         }
 
         await SweepStore.ForEach(batches, Commit, cancel).ConfigureAwait(false);
@@ -46,7 +48,12 @@ internal sealed class ItemBatches(SweepStore store, TableDefinition table, Func<
         var token = NewToken();
         return persist(async () =>
         {
-            var request = new CommitRequest([.. actions]) { Token = token, Timeout = SweepStore.Timeout, MayWriteTables = true };
+            var request = new CommitRequest([.. actions])
+            {
+                Token = token,
+                Timeout = SweepStore.Timeout,
+                MayWriteTables = true,
+            };
             var outcome = await store.Execute(request).ConfigureAwait(false);
             if (outcome is not Canceled) return outcome as Committed ?? throw ApiException.From(outcome);
             token = NewToken();

@@ -9,14 +9,20 @@ namespace Dynamo.DynamoDb;
 /// <param name="persist">Runs a request until it succeeds.</param>
 /// <param name="endPage">Yields to clients after some work.</param>
 internal sealed class LogUndo(
-    TableLog log, TableDefinition source, CopyJob job, Func<Func<Task<Outcome>>, Task<Outcome>> persist, Func<Task> endPage)
+    TableLog log,
+    TableDefinition source,
+    CopyJob job,
+    Func<Func<Task<Outcome>>, Task<Outcome>> persist,
+    Func<Task> endPage)
 {
     private const int MaxWindowPages = 32, MaxBufferedItems = 1024, MaxBufferedBytes = 4 << 20;
 
     private Checkpoint From => job.From!;
 
     /// <summary>Returns the first page to undo in each shard.</summary>
-    /// <remarks>It must end before the scan, which has to see every change that is kept, whatever the clocks say.</remarks>
+    /// <remarks>
+    /// It must end before the scan, which has to see every change that is kept, whatever the clocks say.
+    /// </remarks>
     public async Task<long[]> FindCuts()
     {
         long[] cuts = [.. From.After.Select(static end => end.Page)];
@@ -35,13 +41,16 @@ internal sealed class LogUndo(
     }
 
     /// <summary>Passes on the values to write, of which a later one for a key replaces an earlier one.</summary>
-    /// <remarks>It must begin after the scan, so that the drained log has every change that the scan has seen.</remarks>
+    /// <remarks>
+    /// It must begin after the scan, so that the drained log has every change that the scan has seen.
+    /// </remarks>
     public async Task Run(long[] cuts, Func<IEnumerable<(Key Key, Value? Value)>, Task> write)
     {
         var ends = await Drain().ConfigureAwait(false);
         var shards = Enumerable.Range(0, ends.Length).ToArray();
         var cut = new RestoreCut([.. cuts]);
-        foreach (var shard in shards) await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
+        foreach (var shard in shards)
+            await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
         foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard].Page).ConfigureAwait(false);
         cut.Close();
         foreach (var shard in shards) await Undo(cut, shard, ends[shard].Page, write).ConfigureAwait(false);
@@ -62,7 +71,8 @@ internal sealed class LogUndo(
         var (buffer, bytes) = (new Dictionary<Key, Value?>(), 0L);
         for (var first = From.Before[shard].Page; end > first; end -= MaxWindowPages)
         {
-            var window = await Read(shard, Math.Max(first, end - MaxWindowPages), end).ToListAsync().ConfigureAwait(false);
+            var window = await Read(shard, Math.Max(first, end - MaxWindowPages), end)
+                .ToListAsync().ConfigureAwait(false);
             foreach (var (number, page) in Enumerable.Reverse(window))
                 foreach (var entry in page.Entries.Reverse())
                 {
@@ -82,7 +92,8 @@ internal sealed class LogUndo(
     {
         while (number < end)
         {
-            foreach (var page in await ReadSlice(shard, number, end).ConfigureAwait(false)) yield return (number++, page);
+            foreach (var page in await ReadSlice(shard, number, end).ConfigureAwait(false))
+                yield return (number++, page);
             await endPage().ConfigureAwait(false);
         }
     }

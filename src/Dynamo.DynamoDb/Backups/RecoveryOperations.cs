@@ -66,7 +66,8 @@ internal static class RecoveryOperations
 
         // A name may have belonged to several tables, of which the deleted ones can have recovery enabled too.
         var tables = (await call.Catalog.ListAll(name).ConfigureAwait(false))
-            .Where(static table => table.Archived is null || table is { IsBackup: true, Archived.IsDeletedTable: true }).ToList();
+            .Where(static table => table.Archived is null || table is { IsBackup: true, Archived.IsDeletedTable: true })
+            .ToList();
         if (tables.Count == 0) throw BackupOperations.TableNotFound(name);
         var source = time is { } at ? await FindRestorable(call, tables, at).ConfigureAwait(false) : tables[0];
         if (source.History is not { RecoveryDays: > 0 }) throw NotEnabled(name);
@@ -89,7 +90,8 @@ internal static class RecoveryOperations
         new TableDescription(call.Response, target, statistics: null).Write("TableDescription");
     }
 
-    private static async Task<TableDefinition> FindRestorable(ApiCall call, List<TableDefinition> tables, DateTimeOffset time)
+    private static async Task<TableDefinition> FindRestorable(
+        ApiCall call, List<TableDefinition> tables, DateTimeOffset time)
     {
         List<string> windows = [];
         foreach (var listed in tables.Where(static table => table.History?.RecoveryDays > 0))
@@ -97,19 +99,24 @@ internal static class RecoveryOperations
             var table = await call.Service.Histories.Renew(listed).ConfigureAwait(false);
             var (earliest, latest) = await ReadWindow(call, table).ConfigureAwait(false);
             if (time >= earliest && time <= latest + (table.Archived is null ? AllowedSkew : default)) return table;
-            windows.Add(earliest <= latest ? $"from {earliest.Value.UtcDateTime:O} to {latest.UtcDateTime:O}" : "at no time yet");
+            windows.Add(earliest <= latest
+                ? $"from {earliest.Value.UtcDateTime:O} to {latest.UtcDateTime:O}"
+                : "at no time yet");
         }
 
         throw windows.Count == 0 ? NotEnabled(tables[0].Name) : new ApiException(
             "InvalidRestoreTimeException",
-            $"RestoreDateTime is {time.UtcDateTime:O}, but the table can be restored {string.Join(", and ", windows)}.");
+            $"RestoreDateTime is {time.UtcDateTime:O}, "
+            + $"but the table can be restored {string.Join(", and ", windows)}.");
     }
 
     // The drain makes a restore to the latest time include every write that was acknowledged before this call.
-    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> ReadWindow(ApiCall call, TableDefinition table)
+    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> ReadWindow(
+        ApiCall call, TableDefinition table)
     {
         var now = TableLog.TimeOf(await call.Service.Histories.LogOf(table).Drain().ConfigureAwait(false));
-        return (await call.Service.Histories.EarliestRestorable(table, now).ConfigureAwait(false), table.Archived?.CreatedAt ?? now);
+        var earliest = await call.Service.Histories.EarliestRestorable(table, now).ConfigureAwait(false);
+        return (earliest, table.Archived?.CreatedAt ?? now);
     }
 
     // The setting is reported even if the times are unknown: Terraform would otherwise replace the table.
@@ -120,7 +127,8 @@ internal static class RecoveryOperations
         {
             if (table.History is not { RecoveryDays: > 0, CompleteAt: not null }) return default;
             var log = call.Service.Histories.LogOf(table);
-            if (takesCheckpoint) await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
+            if (takesCheckpoint)
+                await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
             return await ReadWindow(call, table).ConfigureAwait(false);
         }
         catch (ApiException)

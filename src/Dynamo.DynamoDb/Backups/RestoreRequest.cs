@@ -16,15 +16,18 @@ internal sealed class RestoreRequest
         UnsupportedParameters.Check(request);
     }
 
-    /// <summary>Returns the definition of the restored table. As in DynamoDB, it has no stream, TTL, recovery or tags.</summary>
+    /// <summary>
+    /// Returns the definition of the restored table. As in DynamoDB, it has no stream, TTL, recovery or tags.
+    /// </summary>
     public TableDefinition Define(TableDefinition source)
     {
         var settings = (source.Settings with { OnDemandAt = null }).Apply(_settings);
+        var inherited = source.Indexes.Where(index => (index.IsLocal ? _local : _global) is null);
         var table = new TableDefinition(_name, Guid.NewGuid().ToString(), source.PartitionKey, source.SortKey)
         {
             Settings = settings,
             LastIndexId = source.LastIndexId,
-            Indexes = [.. source.Indexes.Where(index => (index.IsLocal ? _local : _global) is null).Select(index => index with
+            Indexes = [.. inherited.Select(index => index with
             {
                 IsBackfilling = false,
                 Throughput = index.IsLocal ? index.Throughput
@@ -34,10 +37,11 @@ internal sealed class RestoreRequest
         foreach (var index in (_local ?? []).Concat(_global ?? []))
         {
             var original = source.FindIndex(index.Name);
-            if (original?.IsLocal != index.IsLocal || !original.Keys.Select(static key => key.Name).SequenceEqual(index.Schema.Names))
+            if (original?.IsLocal != index.IsLocal
+                || !original.Keys.Select(static key => key.Name).SequenceEqual(index.Schema.Names))
                 throw ApiException.InvalidParameter(
-                    $"Index {index.Name} does not match an index of the source table. An override can only leave indexes out, "
-                    + "or change their projection and throughput");
+                    $"Index {index.Name} does not match an index of the source table. "
+                    + "An override can only leave indexes out, or change their projection and throughput");
             table = index.AddTo(table, [.. source.Attributes], needsBackfill: false);
         }
 

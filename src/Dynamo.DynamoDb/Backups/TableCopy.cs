@@ -1,6 +1,8 @@
 namespace Dynamo.DynamoDb;
 
-/// <summary>One attempt of the sweep to fill a backup or a restored table. See docs/design/dynamodb-streams.md.</summary>
+/// <summary>
+/// One attempt of the sweep to fill a backup or a restored table. See docs/design/dynamodb-streams.md.
+/// </summary>
 /// <remarks>
 /// It copies the source's current items, and then undoes the changes after the cut. Each attempt has its own bucket, so
 /// one that resumes after a pause cannot damage the result of its successor.
@@ -31,7 +33,8 @@ internal sealed class TableCopy
 
     /// <summary>Runs an attempt, unless another node has claimed the job.</summary>
     /// <exception cref="CopyImpossibleException">The source lacks data, so the target has been deleted.</exception>
-    public static Task Run(DynamoDbService service, SweepStore store, TableDefinition listed, CancellationToken cancel) =>
+    public static Task Run(
+        DynamoDbService service, SweepStore store, TableDefinition listed, CancellationToken cancel) =>
         SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Filling!.Id), async claim =>
         {
             if (await Begin(service.Catalog, listed).ConfigureAwait(false) is not { } target) return;
@@ -59,13 +62,16 @@ internal sealed class TableCopy
     // Returns the definition with a bucket that no other attempt uses, or null if the job has moved on.
     private static async Task<TableDefinition?> Begin(Catalog catalog, TableDefinition listed)
     {
-        if (await catalog.Reread(listed).ConfigureAwait(false) is not { IsDeleting: false, Filling: { } job } read) return null;
+        if (await catalog.Reread(listed).ConfigureAwait(false)
+            is not { IsDeleting: false, Filling: { } job } read) return null;
         if (job.IsStarted) await catalog.ListForPurging(read.Id).ConfigureAwait(false);
-        var (id, isOwn) = (job.IsStarted ? Guid.NewGuid().ToString() : read.Id, false);
+        var id = job.IsStarted ? Guid.NewGuid().ToString() : read.Id;
+        var isOwn = false;
         var started = await catalog.TryChange(read, current =>
-            (isOwn = !current.IsDeleting && current.Filling?.IsStarted == job.IsStarted)
-                ? current.WithId(id) with { Filling = job with { IsStarted = true } }
-                : current).ConfigureAwait(false);
+        {
+            isOwn = !current.IsDeleting && current.Filling?.IsStarted == job.IsStarted;
+            return isOwn ? current.WithId(id) with { Filling = job with { IsStarted = true } } : current;
+        }).ConfigureAwait(false);
         return isOwn ? started : null;
     }
 
@@ -81,10 +87,13 @@ internal sealed class TableCopy
         var (count, bytes) = (0L, 0L);
         for (ScanCursor? next = default(ScanCursor); next is { } from;)
         {
-            var page = await Persist(() => _store.Scan(source.Bucket, from, abortsUncaptured: true)).ConfigureAwait(false);
+            var page = await Persist(() => _store.Scan(source.Bucket, from, abortsUncaptured: true))
+                .ConfigureAwait(false);
             var items = page.Items.Select(static row => (row.Key, row.Found.Siblings[0].Value));
             var written = await writer.Write(items, _cancel).ConfigureAwait(false);
-            (count, bytes, next) = (count + page.Items.Length, bytes + written, page.Next);
+            count += page.Items.Length;
+            bytes += written;
+            next = page.Next;
             await EndPage().ConfigureAwait(false);
         }
 
@@ -105,13 +114,15 @@ internal sealed class TableCopy
         && await Persist(() => _service.Histories.ReadGeneration(source)).ConfigureAwait(false) == Job.Generation
         && (Job.From is not { } from || (source.History?.Log, source.History?.Epoch) == (from.Log, from.Epoch))
             ? source
-            : throw new CopyImpossibleException($"the table {Job.SourceName} or its history has been replaced, or a loss was accepted");
+            : throw new CopyImpossibleException(
+                $"the table {Job.SourceName} or its history has been replaced, or a loss was accepted");
 
     private async Task Discard()
     {
         await Catalog.TryChange(_target, static current => current.Filling is null ? current
             : current.Archived is null ? current with { IsDeleting = true }
-            : current with { Archived = current.Archived with { IsDiscarded = true }, Filling = null }).ConfigureAwait(false);
+            : current with { Archived = current.Archived with { IsDiscarded = true }, Filling = null })
+                .ConfigureAwait(false);
         await CopySource.Release(Catalog, Job).ConfigureAwait(false);
     }
 
@@ -131,7 +142,8 @@ internal sealed class TableCopy
 
     private async Task CheckTarget()
     {
-        if (await Catalog.Reread(_target).ConfigureAwait(false) is not { IsDeleting: false, Archived: null or { IsDiscarded: false } })
+        if (await Catalog.Reread(_target).ConfigureAwait(false)
+            is not { IsDeleting: false, Archived: null or { IsDiscarded: false } })
             throw new OperationCanceledException();
     }
 

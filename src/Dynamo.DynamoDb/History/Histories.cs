@@ -32,10 +32,13 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     public async Task<long> ReadGeneration(TableDefinition table) =>
         (await new TableLog(store, table, new LogId(0, Shards: 1)).ReadExtent().ConfigureAwait(false)).Generation;
 
-    /// <summary>Returns a table that has not been created yet with a history, which is complete from the start.</summary>
+    /// <summary>
+    /// Returns a table that has not been created yet with a history, which is complete from the start.
+    /// </summary>
     public async Task<TableDefinition> Begin(TableDefinition table, string viewType)
     {
-        var (log, generation) = (TableHistory.NewLog(), await ReadGeneration(table).ConfigureAwait(false));
+        var log = TableHistory.NewLog();
+        var generation = await ReadGeneration(table).ConfigureAwait(false);
         var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
         return table with { History = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]) };
     }
@@ -50,7 +53,9 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     {
         while (true)
         {
-            var (read, log, isOutdated) = (table, table.History?.Log ?? TableHistory.NewLog(), false);
+            var read = table;
+            var log = table.History?.Log ?? TableHistory.NewLog();
+            var isOutdated = false;
             var access = new TableLog(store, table, log);
             var extent = await (drains ? access.Drain() : access.ReadExtent()).ConfigureAwait(false);
             table = await Renew(read, extent.Generation).ConfigureAwait(false);
@@ -69,7 +74,9 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     public async Task<TableDefinition> Renew(TableDefinition table) => table.History is null ? table
         : await Renew(table, await ReadGeneration(table).ConfigureAwait(false)).ConfigureAwait(false);
 
-    /// <summary>Works like <see cref="Renew(TableDefinition)"/>, but returns the definition as it is after a failure.</summary>
+    /// <summary>
+    /// Works like <see cref="Renew(TableDefinition)"/>, but returns the definition as it is after a failure.
+    /// </summary>
     /// <remarks>The generation is in another partition, whose failure must not hide the definition.</remarks>
     public async Task<TableDefinition> TryRenew(TableDefinition table)
     {
@@ -102,7 +109,9 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
         return renewed ?? throw ApiException.ResourceNotFound();
     }
 
-    /// <summary>Waits until every write that was sent without capture has ended, and stores the first checkpoint.</summary>
+    /// <summary>
+    /// Waits until every write that was sent without capture has ended, and stores the first checkpoint.
+    /// </summary>
     /// <returns>The current definition, or null if it is gone.</returns>
     public async Task<TableDefinition?> Complete(TableDefinition table, CancellationToken cancel)
     {

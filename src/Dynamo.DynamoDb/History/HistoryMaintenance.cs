@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The sweep's task for a table's history or an archived definition: checkpoints, retention and removal.</summary>
+/// <summary>
+/// The sweep's task for a table's history or an archived definition: checkpoints, retention and removal.
+/// </summary>
 /// <remarks>Every step is idempotent, so only the deletion of pages takes a claim.</remarks>
 /// <param name="service">The node's services.</param>
 /// <param name="store">The store.</param>
@@ -58,7 +60,8 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
     {
         var old = table.Holds.Where(hold => now - hold.Since > Margin).Select(static hold => hold.Id).ToHashSet();
         if (old.Count > 0)
-            old.ExceptWith((await Catalog.ListAll().ConfigureAwait(false)).Select(static other => other.Filling?.Id ?? ""));
+            old.ExceptWith(
+                (await Catalog.ListAll().ConfigureAwait(false)).Select(static other => other.Filling?.Id ?? ""));
         return old;
     }
 
@@ -97,13 +100,16 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
         var isDone = false;
         await SweepClaim.Run(store, SweepStore.ClaimKey(Name, table.Id), async claim =>
         {
-            var (pace, hasCheckpoints) = (new SweepPace(store, service.Time, SweepPace.Prompt), true);
+            var pace = new SweepPace(store, service.Time, SweepPace.Prompt);
+            var hasCheckpoints = true;
             do
             {
-                if (hasCheckpoints) hasCheckpoints = !await log.DeleteCheckpointsBefore(before, cancel).ConfigureAwait(false);
+                if (hasCheckpoints)
+                    hasCheckpoints = !await log.DeleteCheckpointsBefore(before, cancel).ConfigureAwait(false);
                 isDone = !hasCheckpoints && (await log.Trim(starts).ConfigureAwait(false)).IsPurged;
             }
-            while (!isDone && (!await pace.EndPage(cancel).ConfigureAwait(false) || await claim.Renew().ConfigureAwait(false)));
+            while (!isDone
+                && (!await pace.EndPage(cancel).ConfigureAwait(false) || await claim.Renew().ConfigureAwait(false)));
         }).ConfigureAwait(false);
         return isDone;
     }

@@ -27,7 +27,8 @@ internal sealed partial record TableDefinition
     public bool IsServing => !IsDeleting && Filling is null;
 
     /// <summary>Whether this is a backup that can be listed, or a deleted table that can be restored.</summary>
-    public bool IsBackup => Archived is { IsDiscarded: false } entry && (!entry.IsDeletedTable || History?.RecoveryDays > 0);
+    public bool IsBackup =>
+        Archived is { IsDiscarded: false } entry && (!entry.IsDeletedTable || History?.RecoveryDays > 0);
 
     /// <summary>Whether the items must not be purged.</summary>
     public bool KeepsItems => Archived is null || IsBackup || !Holds.IsEmpty;
@@ -38,12 +39,15 @@ internal sealed partial record TableDefinition
     public Key StoredKey => Archived is null ? TableType.CatalogKey(Name) : Catalog.ArchiveKey(Name, Archived.Id);
 
     /// <summary>Returns the definition without its log, streams, recovery and jobs, for a copy elsewhere.</summary>
-    public TableDefinition WithoutHistory() => this with { History = null, Archived = null, Filling = null, Holds = [] };
+    public TableDefinition WithoutHistory() =>
+        this with { History = null, Archived = null, Filling = null, Holds = [] };
 
     /// <summary>Returns the definition with another id, and so with another bucket.</summary>
     public TableDefinition WithId(string id) => this with { Id = id };
 
-    /// <summary>Returns this definition as the successor of another: capture that begins now is not yet complete.</summary>
+    /// <summary>
+    /// Returns this definition as the successor of another: capture that begins now is not yet complete.
+    /// </summary>
     public TableDefinition Following(TableDefinition previous) => IsCapturing && !previous.IsCapturing
         ? this with { History = History! with { Epoch = History.Epoch + 1, CompleteAt = null } }
         : this;

@@ -20,7 +20,9 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>The number of times that capture has begun. The log has a gap between two epochs.</summary>
     public int Epoch { get; init; }
 
-    /// <summary>The time from which the log has every change, or null while uncaptured writes may be in flight.</summary>
+    /// <summary>
+    /// The time from which the log has every change, or null while uncaptured writes may be in flight.
+    /// </summary>
     public DateTimeOffset? CompleteAt { get; init; }
 
     /// <summary>The logs of earlier generations, which have yet to be deleted.</summary>
@@ -43,14 +45,19 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>Returns the history with its enabled stream, if any, ending at the given ends of the shards.</summary>
     public TableHistory WithoutStream(DateTimeOffset now, IEnumerable<long> ends) => EnabledStream() is not { } stream
         ? this
-        : this with { Streams = Streams.SetItem(Streams.Length - 1, stream with { DisabledAt = now, Ends = [.. ends] }) };
+        : this with
+        {
+            Streams = Streams.SetItem(Streams.Length - 1, stream with { DisabledAt = now, Ends = [.. ends] }),
+        };
 
     /// <summary>Returns a history with the same settings, but an empty log and a new stream.</summary>
     public TableHistory Restart(long generation, DateTimeOffset now)
     {
         var next = new TableHistory(NewLog(), generation) { RecoveryDays = RecoveryDays, Epoch = Epoch + 1 };
         return EnabledStream() is not { } stream ? next : next.WithStream(
-            stream.ViewType, now > stream.CreatedAt.AddSeconds(1) ? now : stream.CreatedAt.AddSeconds(1), new long[Shards]);
+            stream.ViewType,
+            now > stream.CreatedAt.AddSeconds(1) ? now : stream.CreatedAt.AddSeconds(1),
+            new long[Shards]);
     }
 }
 
@@ -86,7 +93,8 @@ internal sealed record ArchiveEntry(string Id, string Name, DateTimeOffset Creat
 
     public long SizeBytes { get; init; }
 
-    public static string IdOf(DateTimeOffset time, string randomId) => $"{time.ToUnixTimeMilliseconds():D14}-{randomId[..8]}";
+    public static string IdOf(DateTimeOffset time, string randomId) =>
+        $"{time.ToUnixTimeMilliseconds():D14}-{randomId[..8]}";
 }
 
 /// <summary>The work that fills a backup or a restored table.</summary>

@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>Access to one change log of a table, and to its checkpoints. Failures throw <see cref="ApiException"/>.</summary>
+/// <summary>
+/// Access to one change log of a table, and to its checkpoints. Failures throw <see cref="ApiException"/>.
+/// </summary>
 /// <param name="store">The store.</param>
 /// <param name="table">The table.</param>
 /// <param name="log">The log.</param>
@@ -33,7 +35,8 @@ internal sealed class TableLog(SweepStore store, TableDefinition table, LogId lo
     public Task<LogExtent> Drain() => Execute<LogExtent>(new LogExtentRequest(table.Bucket, log, Drains: true));
 
     public Task<LogSlice> Read(int shard, long page, long maxPages) =>
-        Execute<LogSlice>(new ReadLogRequest(table.Bucket, log, shard, page, (int)Math.Min(maxPages, LogPage.MaxEntries)));
+        Execute<LogSlice>(
+            new ReadLogRequest(table.Bucket, log, shard, page, (int)Math.Min(maxPages, LogPage.MaxEntries)));
 
     /// <inheritdoc cref="TrimLogRequest"/>
     public Task<LogExtent> Trim(ImmutableArray<LogOffset> starts) =>
@@ -56,7 +59,8 @@ internal sealed class TableLog(SweepStore store, TableDefinition table, LogId lo
 
     /// <summary>Returns the checkpoints up to a time, latest first.</summary>
     public IAsyncEnumerable<Checkpoint> CheckpointsUntil(DateTimeOffset time) =>
-        Checkpoints((SortRange.All with { IsDescending = true }).After(KeyAt(time, suffix: "~").SortKey), 1).Select(Decode);
+        Checkpoints((SortRange.All with { IsDescending = true }).After(KeyAt(time, suffix: "~").SortKey), 1)
+            .Select(Decode);
 
     /// <summary>Deletes some of the checkpoints before a time. Returns whether none is left.</summary>
     public async Task<bool> DeleteCheckpointsBefore(DateTimeOffset time, CancellationToken cancel)

@@ -68,9 +68,12 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     }
 
     // A stream shows each write, although only the last result is stored.
-    private static Capture? CaptureOf(TableDefinition table, List<ItemChange> changes) => table.Capture is not { } capture
-        ? null
-        : capture with { Steps = [.. changes[..^1].Select(static step => step.New is null ? null : StoredItem.ImageOf(step.New))] };
+    private static Capture? CaptureOf(TableDefinition table, List<ItemChange> changes) =>
+        table.Capture is not { } capture ? null
+        : capture with
+        {
+            Steps = [.. changes[..^1].Select(static step => step.New is null ? null : StoredItem.ImageOf(step.New))],
+        };
 
     // Writes that run out of time are reported and removed from the list.
     private async Task<Attempt> Apply(List<PendingWrite> writes, int maxWrites)
@@ -103,7 +106,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
         var changes = Evaluate(writes, table, old?.Item, isBlind);
         if (changes is not [.., var change]) return Attempt.Ended;
-        if (table.IsCapturing && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes && writes.Count > 1)
+        if (table.IsCapturing && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes
+            && writes.Count > 1)
             return Attempt.Split;
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 

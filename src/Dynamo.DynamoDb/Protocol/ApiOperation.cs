@@ -95,7 +95,8 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         if (Mentions("Vector")) return "vector search";
         if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
         if (Mentions("GlobalTable") || Mentions("Replica")) return "global tables";
-        if (Mentions("Export") || Mentions("Import")) return "exports and imports through S3; use 'dynamo export' and 'dynamo import'";
+        if (Mentions("Export") || Mentions("Import"))
+            return "exports and imports through S3; use 'dynamo export' and 'dynamo import'";
         if (Mentions("Endpoints")) return "endpoint discovery; configure the endpoint in the client";
         return null;
     }

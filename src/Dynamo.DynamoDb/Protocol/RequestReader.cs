@@ -91,7 +91,8 @@ internal sealed partial class RequestReader
     public DateTimeOffset? Time(string name)
     {
         if (Element(name, JsonValueKind.Number) is not { } element) return null;
-        return element.TryGetDecimal(out var seconds) && seconds >= 0 && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+        return element.TryGetDecimal(out var seconds) && seconds >= 0
+            && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)Math.Round(seconds * 1_000_000) * TimeSpan.TicksPerMicrosecond)
             : throw ApiException.InvalidParameter($"{name} must be a time in seconds since 1970");
     }

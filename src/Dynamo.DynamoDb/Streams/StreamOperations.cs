@@ -36,8 +36,8 @@ internal static class StreamOperations
         _ = (filter?.Enum("Type", "CHILD_SHARDS"), filter?.String("ShardId", 28, 65));
         var name = TableStream.ReadArn(request, arn, "streamArn");
         var stream = await TableStream.Find(call.Catalog, name).ConfigureAwait(false);
-        await CheckGeneration(call, stream, await call.Service.Histories.ReadGeneration(stream.Table).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        var generation = await call.Service.Histories.ReadGeneration(stream.Table).ConfigureAwait(false);
+        await CheckGeneration(call, stream, generation).ConfigureAwait(false);
 
         // Shards never split, so none has children.
         var shards = Enumerable.Range(0, filter is null ? stream.Log.Shards : 0)
@@ -98,7 +98,8 @@ internal static class StreamOperations
             if (page < extent.Starts[shard].Page) throw Trimmed();
         }
 
-        call.Response.WriteString("ShardIterator", new ShardIterator(stream.Log.Value, shard, page, index).Format(stream.Arn));
+        call.Response.WriteString(
+            "ShardIterator", new ShardIterator(stream.Log.Value, shard, page, index).Format(stream.Arn));
     }
 
     public static async Task GetRecords(ApiCall call)
@@ -115,13 +116,14 @@ internal static class StreamOperations
 
         // Some consumers drop the records of a response without an iterator, so a shard ends with an empty one.
         var isEnded = at.Page >= stream.EndOf(at.Shard);
-        var records = isEnded ? [] : await ReadRecords(call, stream, at, limit, next => at = next).ConfigureAwait(false);
+        List<StreamRecord> records = [];
+        if (!isEnded) (records, at) = await ReadRecords(call, stream, at, limit).ConfigureAwait(false);
         call.Response.WriteObjects("Records", records, record => record.Write(call.Response));
         if (!isEnded) call.Response.WriteString("NextShardIterator", at.Format(stream.Arn));
     }
 
-    private static async Task<List<StreamRecord>> ReadRecords(
-        ApiCall call, TableStream stream, ShardIterator at, int limit, Action<ShardIterator> advance)
+    private static async Task<(List<StreamRecord> Records, ShardIterator Next)> ReadRecords(
+        ApiCall call, TableStream stream, ShardIterator at, int limit)
     {
         var slice = await LogOf(call, stream).Read(at.Shard, at.Page, Math.Min(limit, stream.EndOf(at.Shard) - at.Page))
             .ConfigureAwait(false);
@@ -149,11 +151,11 @@ internal static class StreamOperations
             at = at with { Page = at.Page + 1, Index = 0 };
         }
 
-        advance(at);
-        return records;
+        return (records, at);
     }
 
-    // A drain makes LATEST exclude earlier writes and TRIM_HORIZON include them, but a stalled shard must not fail them.
+    // A drain makes LATEST exclude earlier writes and TRIM_HORIZON include them,
+    // but a stalled shard must not fail them.
     private static async Task<LogExtent> ReadExtent(ApiCall call, TableStream stream, bool drains)
     {
         try
@@ -174,7 +176,8 @@ internal static class StreamOperations
     {
         var expired = await LogOf(call, stream).CheckpointsUntil(call.Time.GetUtcNow() - call.Service.StreamRetention)
             .FirstOrDefaultAsync().ConfigureAwait(false);
-        return Math.Max(Math.Max(stream.Definition.Starts[shard], extent.Starts[shard].Page), expired?.Before[shard].Page ?? 0);
+        return Math.Max(
+            Math.Max(stream.Definition.Starts[shard], extent.Starts[shard].Page), expired?.Before[shard].Page ?? 0);
     }
 
     private static async Task CheckGeneration(ApiCall call, TableStream stream, long generation)

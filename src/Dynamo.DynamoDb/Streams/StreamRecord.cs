@@ -25,7 +25,8 @@ internal sealed class StreamRecord
     /// <summary>Returns the record of a change, or null if the item has not changed.</summary>
     /// <remarks>A corrupt image is left out, because an error would stop the shard's consumers for good.</remarks>
     public static StreamRecord? Of(TableStream stream, ShardIterator position, CapturedChange change) =>
-        (StoredItem.TryDecode(change.Old), StoredItem.TryDecode(change.New)) is var (old, next) && (old ?? next) is not null
+        (StoredItem.TryDecode(change.Old), StoredItem.TryDecode(change.New)) is var (old, next)
+            && (old ?? next) is not null
             ? new StreamRecord(stream, position, change, old, next)
             : null;
 

@@ -20,11 +20,14 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
     public static IEnumerable<TableStream> Of(IEnumerable<TableDefinition> tables) => tables.SelectMany(
         static table => (table.History?.Streams ?? []).Select(stream => new TableStream(table, stream)));
 
-    /// <summary>Checks the caller's permission on the table in a stream's ARN, and returns its name and the label.</summary>
+    /// <summary>
+    /// Checks the caller's permission on the table in a stream's ARN, and returns its name and the label.
+    /// </summary>
     public static (string Table, string Label) ReadArn(RequestReader request, string arn, string path)
     {
         request.ThrowIfInvalid();
-        if (arn.Split("/stream/") is not [var tableArn, { Length: > 0 } label] || RequestReader.TableOfArn(tableArn) is null)
+        if (arn.Split("/stream/") is not [var tableArn, { Length: > 0 } label]
+            || RequestReader.TableOfArn(tableArn) is null)
             throw ApiException.Validation("Invalid StreamArn");
         var table = request.TableNameOf(tableArn, path);
         request.ThrowIfInvalid();
@@ -35,11 +38,14 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
     /// <param name="catalog">The catalog.</param>
     /// <param name="name">The result of <see cref="ReadArn"/>.</param>
     /// <param name="mayBeCached">Whether a definition from the cache will do.</param>
-    public static async Task<TableStream> Find(Catalog catalog, (string Table, string Label) name, bool mayBeCached = false)
+    public static async Task<TableStream> Find(
+        Catalog catalog, (string Table, string Label) name, bool mayBeCached = false)
     {
         TableStream? In(IEnumerable<TableDefinition> tables) =>
             Of(tables).FirstOrDefault(stream => stream.Definition.Label() == name.Label);
-        return (mayBeCached && await catalog.TryGet(name.Table).ConfigureAwait(false) is { } cached ? In([cached]) : null)
+        return (mayBeCached && await catalog.TryGet(name.Table).ConfigureAwait(false) is { } cached
+                ? In([cached])
+                : null)
             ?? In(await catalog.ListAll(name.Table).ConfigureAwait(false))
             ?? throw NotFound(name);
     }
@@ -66,7 +72,9 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
 }
 
 /// <summary>A position in a shard. Its text form is valid on every node, and does not expire.</summary>
-/// <param name="Log">The <see cref="LogId.Value"/>, which tells a stream from another cluster's with the same ARN.</param>
+/// <param name="Log">
+/// The <see cref="LogId.Value"/>, which tells a stream from another cluster's with the same ARN.
+/// </param>
 /// <param name="Shard">The shard.</param>
 /// <param name="Page">The page.</param>
 /// <param name="Index">The index of the next entry in the page, which may be beyond its last.</param>
@@ -81,7 +89,10 @@ internal readonly record struct ShardIterator(ulong Log, int Shard, long Page, i
         {
             var from = new WireReader(Base64Url.DecodeFromChars(encoded));
             var position = new ShardIterator(
-                from.Fixed64(), from.Count(LogId.MaxShards), (long)(from.Number() & long.MaxValue), from.Count(LogPage.MaxEntries));
+                from.Fixed64(),
+                from.Count(LogId.MaxShards),
+                (long)(from.Number() & long.MaxValue),
+                from.Count(LogPage.MaxEntries));
             if (!from.Failed && position.Format(arn) == text) return (arn, position);
         }
 

@@ -46,7 +46,8 @@ internal sealed class SweepClaim
         var holder = new Value { Body = System.Text.Encoding.UTF8.GetBytes(_store.Node.Self.Name) };
         var wasUnknown = _isUnknown;
         _isUnknown = true;
-        if (wasUnknown && await _store.Read(_key).ConfigureAwait(false) is { } found && holder.Equals(found.Siblings[0].Value))
+        if (wasUnknown && await _store.Read(_key).ConfigureAwait(false) is { } found
+            && holder.Equals(found.Siblings[0].Value))
             _context = found.Context;
         var stored = await _store.CompareAndSet(_key, _context, holder, Lifetime).ConfigureAwait(false);
         _isUnknown = false;

@@ -74,7 +74,11 @@ internal sealed class SweepStore(INodePort node)
     public async Task<ScanPage> Scan(string bucket, ScanCursor from, bool abortsUncaptured = false)
     {
         var last = new PartitionId(node.Ring.PartitionCount - 1);
-        var request = new ScanRequest(bucket, from, last, PageSize) { Timeout = Timeout, AbortsUncaptured = abortsUncaptured };
+        var request = new ScanRequest(bucket, from, last, PageSize)
+        {
+            Timeout = Timeout,
+            AbortsUncaptured = abortsUncaptured,
+        };
         var outcome = await Execute(request).ConfigureAwait(false);
         return outcome as ScanPage ?? throw ApiException.From(outcome);
     }

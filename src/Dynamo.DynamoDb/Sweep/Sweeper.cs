@@ -3,7 +3,9 @@ using System.Threading.Channels;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>A node's background work on tables: indexes, statistics, time to live, history, restores and purging.</summary>
+/// <summary>
+/// A node's background work on tables: indexes, statistics, time to live, history, restores and purging.
+/// </summary>
 /// <remarks>
 /// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a
 /// position on the ring, so it does not matter which nodes are up. Without the tables' type, a poll sends nothing.
@@ -15,7 +17,8 @@ internal sealed class Sweeper
     private static readonly TimeSpan WarnAfter = TimeSpan.FromMinutes(1), StopTimeout = TimeSpan.FromSeconds(1);
 
     // A deleted table's stream does not grow, so it needs less attention.
-    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromMinutes(1), ArchiveCheckEvery = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ArchiveCheckEvery = TimeSpan.FromMinutes(10);
 
     // A poll reads every table's definition, so with more tables than this, polls become rarer in proportion.
     private const double TablesPerPoll = 250;

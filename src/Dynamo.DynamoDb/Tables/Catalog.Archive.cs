@@ -8,7 +8,9 @@ internal sealed partial class Catalog
     /// <summary>The name of the archive's sorted bucket.</summary>
     public const string ArchiveBucket = "archive";
 
-    /// <summary>Returns the key of an archived definition. A space sorts before every character of a table name.</summary>
+    /// <summary>
+    /// Returns the key of an archived definition. A space sorts before every character of a table name.
+    /// </summary>
     public static Key ArchiveKey(string tableName, string id) =>
         Key.OfSorted(TableType.Name, ArchiveBucket, "tables", $"{tableName} {id}");
 
@@ -20,11 +22,15 @@ internal sealed partial class Catalog
         return [.. rows.Select(row => Decode(row.Found).Table)];
     }
 
-    /// <summary>Returns all tables, and then all archived definitions. A table that is moving appears at least once.</summary>
+    /// <summary>
+    /// Returns all tables, and then all archived definitions. A table that is moving appears at least once.
+    /// </summary>
     public async Task<List<TableDefinition>> ListAll() =>
         [.. await List().ConfigureAwait(false), .. await ListArchive().ConfigureAwait(false)];
 
-    /// <summary>Returns the table with a name, if there is one, and then its archived definitions, latest first.</summary>
+    /// <summary>
+    /// Returns the table with a name, if there is one, and then its archived definitions, latest first.
+    /// </summary>
     public async Task<List<TableDefinition>> ListAll(string name)
     {
         var table = await Read(name).ConfigureAwait(false);
@@ -35,22 +41,30 @@ internal sealed partial class Catalog
 
     /// <summary>Returns the current definition under the same key, or null if that is gone or has another id.</summary>
     public async Task<TableDefinition?> Reread(TableDefinition table) =>
-        await ReadEntry(table.StoredKey).ConfigureAwait(false) is { } entry && entry.Table.Id == table.Id ? entry.Table : null;
+        await ReadEntry(table.StoredKey).ConfigureAwait(false) is { } entry && entry.Table.Id == table.Id
+            ? entry.Table
+            : null;
 
     /// <summary>Returns the definition that is stored under a key, or null.</summary>
     public async Task<TableDefinition?> Read(Key key) => (await ReadEntry(key).ConfigureAwait(false))?.Table;
 
-    /// <summary>Changes a definition under its key, and returns the result; null if it is gone or has another id.</summary>
+    /// <summary>
+    /// Changes a definition under its key, and returns the result; null if it is gone or has another id.
+    /// </summary>
     public async Task<TableDefinition?> TryChange(TableDefinition table, Func<TableDefinition, TableDefinition> change)
     {
         var isSame = false;
-        var changed = await TryUpdate(table.StoredKey, current => (isSame = current.Id == table.Id) ? change(current) : current)
-            .ConfigureAwait(false);
+        var changed = await TryUpdate(table.StoredKey, current =>
+        {
+            isSame = current.Id == table.Id;
+            return isSame ? change(current) : current;
+        }).ConfigureAwait(false);
         return isSame ? changed : null;
     }
 
     /// <summary>Stores an archived definition, unless its key is taken.</summary>
-    public Task AddToArchive(TableDefinition archived) => TryWrite(archived.StoredKey, null, TableCodec.Encode(archived));
+    public Task AddToArchive(TableDefinition archived) =>
+        TryWrite(archived.StoredKey, null, TableCodec.Encode(archived));
 
     /// <summary>Removes an archived definition that nothing needs any more, and has its items purged.</summary>
     public async Task RemoveFromArchive(TableDefinition archived)
@@ -68,7 +82,8 @@ internal sealed partial class Catalog
         var extent = await new TableLog(new SweepStore(_node), table).Drain().ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(_node, table).ConfigureAwait(false);
         var now = extent.Time == 0 ? _clock.GetUtcNow() : TableLog.TimeOf(extent);
-        var entry = new ArchiveEntry(ArchiveEntry.IdOf(table.CreatedAt, table.Id), $"{table.Name}$DeletedTableBackup", now, table.Id)
+        var entry = new ArchiveEntry(
+            ArchiveEntry.IdOf(table.CreatedAt, table.Id), $"{table.Name}$DeletedTableBackup", now, table.Id)
         {
             IsDeletedTable = true,
             ItemCount = statistics?.ItemCount ?? 0,
@@ -85,10 +100,12 @@ internal sealed partial class Catalog
             Context = deleting.Found.Context,
         };
         var add = new TransactionAction(archived.StoredKey, ActionKind.Put, Value: TableCodec.Encode(archived));
-        var outcome = await _node.Execute(new CommitRequest([remove, add]) { MayWriteTables = true }).ConfigureAwait(false);
+        var outcome = await _node.Execute(new CommitRequest([remove, add]) { MayWriteTables = true })
+            .ConfigureAwait(false);
 
         // Two nodes that cancel each other must drift apart.
-        if (outcome is Canceled) await Task.Delay(TypePollInterval * Random.Shared.NextDouble(), _clock).ConfigureAwait(false);
+        if (outcome is Canceled)
+            await Task.Delay(TypePollInterval * Random.Shared.NextDouble(), _clock).ConfigureAwait(false);
         return outcome is Committed or Canceled ? outcome is Committed : throw ApiException.From(outcome);
     }
 }

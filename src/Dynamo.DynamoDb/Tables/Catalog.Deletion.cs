@@ -25,7 +25,9 @@ internal sealed partial class Catalog
     }
 
     /// <summary>Returns the deleted tables whose items may be purged.</summary>
-    /// <remarks>It leaves out the ids that are still needed: a copy can bring a table back, and so can a restore.</remarks>
+    /// <remarks>
+    /// It leaves out the ids that are still needed: a copy can bring a table back, and so can a restore.
+    /// </remarks>
     public async Task<IReadOnlyList<DeletedTable>> ListDeleted()
     {
         var rows = await ReadRange(TableType.DeletedKey(""), SortRange.All, int.MaxValue).ConfigureAwait(false);
@@ -36,7 +38,8 @@ internal sealed partial class Catalog
 
     /// <summary>Returns the ids of the tables and backups whose items must not be purged.</summary>
     public async Task<HashSet<string>> ListKeptIds() =>
-        [.. (await ListAll().ConfigureAwait(false)).Where(static table => table.KeepsItems).Select(static table => table.Id)];
+        [.. (await ListAll().ConfigureAwait(false)).Where(static table => table.KeepsItems)
+            .Select(static table => table.Id)];
 
     /// <summary>Has the sweep purge a bucket once no definition keeps it.</summary>
     public Task ListForPurging(string id) =>

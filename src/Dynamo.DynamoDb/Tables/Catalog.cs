@@ -36,7 +36,9 @@ internal sealed partial class Catalog
     public async ValueTask<TableDefinition> Get(string name) =>
         await _cache.Get(name).ConfigureAwait(false) ?? throw ApiException.ResourceNotFound();
 
-    /// <summary>Works like <see cref="Get(string)"/>, but returns null instead of throwing if there is no such table.</summary>
+    /// <summary>
+    /// Works like <see cref="Get(string)"/>, but returns null instead of throwing if there is no such table.
+    /// </summary>
     public ValueTask<TableDefinition?> TryGet(string name) => _cache.Get(name);
 
     /// <summary>Returns a table and one of its indexes; throws unless the index can be read.</summary>
@@ -109,9 +111,11 @@ internal sealed partial class Catalog
     /// <param name="name">The table's name.</param>
     /// <param name="change">The change, which may throw. It is called again after a concurrent change.</param>
     public async Task<TableDefinition> Update(string name, Func<TableDefinition, TableDefinition> change) =>
-        await TryUpdate(TableType.CatalogKey(name), table => table.IsServing ? change(table) : throw ApiException.ResourceInUse(
-            "Attempt to change a resource which is still in use: "
-            + $"Table is being {(table.IsDeleting ? "deleted" : "created")}: {name}")).ConfigureAwait(false)
+        await TryUpdate(TableType.CatalogKey(name), table => table.IsServing
+            ? change(table)
+            : throw ApiException.ResourceInUse(
+                "Attempt to change a resource which is still in use: "
+                + $"Table is being {(table.IsDeleting ? "deleted" : "created")}: {name}")).ConfigureAwait(false)
         ?? throw TableNotFound(name);
 
     /// <summary>Makes a backfilled index readable. Does nothing if the table or the index no longer exists.</summary>

@@ -23,7 +23,9 @@ internal sealed class CatalogCache(
     // The latest read of each table that is still in flight.
     private readonly ConcurrentDictionary<string, PendingRead> _pending = new(StringComparer.Ordinal);
 
-    /// <summary>Returns a recent definition of a table, or null if it does not exist or does not serve requests.</summary>
+    /// <summary>
+    /// Returns a recent definition of a table, or null if it does not exist or does not serve requests.
+    /// </summary>
     public ValueTask<TableDefinition?> Get(string name)
     {
         var now = Now(name);

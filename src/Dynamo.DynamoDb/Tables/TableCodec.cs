@@ -44,8 +44,10 @@ internal static class TableCodec
         {
             using var document = JsonDocument.Parse(value.Body);
             var format = document.RootElement.GetProperty("format").GetInt32();
-            return format is Format or FormatWithHistory ? ReadTable(document.RootElement) : throw ApiException.Internal(
-                $"A table definition has format {format}, but this version reads up to {FormatWithHistory}. Upgrade this node.");
+            if (format is Format or FormatWithHistory) return ReadTable(document.RootElement);
+            throw ApiException.Internal(
+                $"A table definition has format {format}, but this version reads up to {FormatWithHistory}. "
+                + "Upgrade this node.");
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException
             or FormatException or ArgumentException)
@@ -58,7 +60,10 @@ internal static class TableCodec
     {
         json.WriteStartObject();
         json.WriteNumber(
-            "format", table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true } ? Format : FormatWithHistory);
+            "format",
+            table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
+                ? Format
+                : FormatWithHistory);
         json.WriteString("name", table.Name);
         json.WriteString("id", table.Id);
         json.WriteString("created_at", table.CreatedAt);

@@ -8,7 +8,9 @@ internal static class TableCreation
     /// <summary>Returns the definition that a request describes, with a new id.</summary>
     public static TableDefinition Read(RequestReader request) => Read(request, out _);
 
-    /// <summary>Works like <see cref="Read(RequestReader)"/>, and also returns the stream's view type, or null.</summary>
+    /// <summary>
+    /// Works like <see cref="Read(RequestReader)"/>, and also returns the stream's view type, or null.
+    /// </summary>
     public static TableDefinition Read(RequestReader request, out string? viewType)
     {
         var name = TableOperations.ReadName(request);

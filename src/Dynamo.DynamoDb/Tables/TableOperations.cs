@@ -48,7 +48,8 @@ internal static class TableOperations
             && await call.Catalog.Describe(request.TableName).ConfigureAwait(false) is var read
             && (stream.IsEnabled || read.History?.EnabledStream() is not null)
                 ? await call.Service.Histories.Change(
-                    read, drains: true, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends)).ConfigureAwait(false)
+                    read, drains: true, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends))
+                        .ConfigureAwait(false)
                 : await call.Catalog.Update(request.TableName, Apply).ConfigureAwait(false);
         if (request.ChangesIndexes || request.Stream is not null)
         {

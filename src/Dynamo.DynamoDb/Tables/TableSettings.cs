@@ -49,7 +49,9 @@ internal sealed record SettingsRequest(
 
     /// <summary>Reads the settings, whose members have a suffix in a request to restore a table.</summary>
     public static SettingsRequest Read(RequestReader request, string suffix = "") => new(
-        request.Enum("BillingMode" + suffix, "PROVISIONED", "PAY_PER_REQUEST") is { } mode ? mode == "PAY_PER_REQUEST" : null,
+        request.Enum("BillingMode" + suffix, "PROVISIONED", "PAY_PER_REQUEST") is { } mode
+            ? mode == "PAY_PER_REQUEST"
+            : null,
         Throughput.Read(request, suffix),
         request.Enum("TableClass", "STANDARD", "STANDARD_INFREQUENT_ACCESS"),
         request.Structure("SSESpecification" + suffix) is { } sse ? ReadSse(sse) : null);

@@ -141,7 +141,8 @@ public sealed record BackupManifest
             var manifest = JsonSerializer.Deserialize<BackupManifest>(File.ReadAllBytes(path), Json)!;
             if (manifest.Format > Schema.CapturedVersion)
                 throw new StorageOpenException(
-                    $"The backup {folder} has format {manifest.Format}; this version reads up to {Schema.CapturedVersion}.");
+                    $"The backup {folder} has format {manifest.Format}; "
+                    + $"this version reads up to {Schema.CapturedVersion}.");
             foreach (var file in manifest.Files)
             {
                 if (file.Name != Path.GetFileName(file.Name)) throw new StorageOpenException($"{path} names a file outside its folder.");

@@ -47,7 +47,9 @@ internal static class Schema
     /// <summary>The <see cref="TransactionalVersion"/> while the redo log holds writes.</summary>
     public const int TransactionalVersionWithRedoLog = 8;
 
-    /// <summary>The format that replaces the earlier ones for good once a row has been captured for a change log.</summary>
+    /// <summary>
+    /// The format that replaces the earlier ones for good once a row has been captured for a change log.
+    /// </summary>
     public const int CapturedVersion = 9;
 
     /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>

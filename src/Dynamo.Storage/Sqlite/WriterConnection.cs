@@ -283,7 +283,8 @@ internal sealed class WriterConnection : Connection
 
     private void RaiseFormat(Key key, ReadOnlySpan<byte> record)
     {
-        if (_format == Schema.CapturedVersion || Schema.VersionOf(key, record) is var needed && needed <= _format) return;
+        if (_format == Schema.CapturedVersion || Schema.VersionOf(key, record) is var needed && needed <= _format)
+            return;
         Schema.Raise(this, needed);
         _format = needed;
     }

@@ -21,7 +21,11 @@ public class WireTagTests
     public void Every_case_has_a_tag_and_a_round_trip_sample()
     {
         AssertCases<MessageTag>(CasesOf<Message>().Except(LocalOnly), WireCases.Messages);
-        AssertCases<RequestTag>(CasesOf<ClientRequest>().Except([typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest), typeof(VersionLimitRequest), typeof(TrimLogRequest)]), WireCases.Requests);
+        AssertCases<RequestTag>(
+            CasesOf<ClientRequest>().Except([
+                typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
+                typeof(VersionLimitRequest), typeof(TrimLogRequest)]),
+            WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
 

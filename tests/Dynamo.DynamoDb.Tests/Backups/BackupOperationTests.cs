@@ -14,7 +14,11 @@ public sealed class BackupOperationTests : SharedClusterTest
     {
         var table = await CreateBank();
         await Db.UpdateContinuousBackupsAsync(
-            new() { TableName = table, PointInTimeRecoverySpecification = new() { PointInTimeRecoveryEnabled = true } });
+            new()
+            {
+                TableName = table,
+                PointInTimeRecoverySpecification = new() { PointInTimeRecoveryEnabled = true },
+            });
         var transfers = Task.WhenAll(Enumerable.Range(0, 3).Select(client => Transfer(table, client)));
 
         List<string> restored = [];
@@ -39,7 +43,8 @@ public sealed class BackupOperationTests : SharedClusterTest
             foreach (var index in (string?[])[null, "byBalance"])
             {
                 var items = (await Db.ScanAsync(new ScanRequest(name) { IndexName = index })).Items;
-                Assert.Equal((Accounts, Accounts * 100), (items.Count, items.Sum(static item => int.Parse(item["n"].N, null))));
+                Assert.Equal(
+                    (Accounts, Accounts * 100), (items.Count, items.Sum(static item => int.Parse(item["n"].N, null))));
             }
         }
     }
@@ -48,7 +53,8 @@ public sealed class BackupOperationTests : SharedClusterTest
     public async Task A_restore_from_a_backup_applies_its_overrides()
     {
         var table = await CreateBank();
-        var arn = (await Db.CreateBackupAsync(new() { TableName = table, BackupName = "nightly" })).BackupDetails.BackupArn;
+        var arn = (await Db.CreateBackupAsync(new() { TableName = table, BackupName = "nightly" }))
+            .BackupDetails.BackupArn;
         await Eventually("the backup is available", async () =>
             (await Db.DescribeBackupAsync(new() { BackupArn = arn })).BackupDescription.BackupDetails.BackupStatus
                 == BackupStatus.AVAILABLE);
@@ -60,14 +66,18 @@ public sealed class BackupOperationTests : SharedClusterTest
             ProvisionedThroughputOverride = new(5, 7),
             GlobalSecondaryIndexOverride = [Index("other")],
         };
-        Assert.Contains("does not match", (await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Db.RestoreTableFromBackupAsync(request))).Message);
+        var error = await Assert.ThrowsAsync<AmazonDynamoDBException>(() => Db.RestoreTableFromBackupAsync(request));
+        Assert.Contains("does not match", error.Message);
 
         request.GlobalSecondaryIndexOverride = [];
         var summary = (await Db.RestoreTableFromBackupAsync(request)).TableDescription.RestoreSummary;
 
         Assert.Equal(arn, summary.SourceBackupArn);
         var restored = await WhenActive(request.TargetTableName);
-        Assert.Equal((null, null, 7), (restored.GlobalSecondaryIndexes, restored.LatestStreamArn, restored.ProvisionedThroughput.WriteCapacityUnits));
+        Assert.Equal(
+            (null, null, 7),
+            (restored.GlobalSecondaryIndexes, restored.LatestStreamArn,
+                restored.ProvisionedThroughput.WriteCapacityUnits));
         Assert.Equal(Accounts, (await Db.ScanAsync(new ScanRequest(restored.TableName))).Count);
         await Assert.ThrowsAsync<TableAlreadyExistsException>(() => Db.RestoreTableFromBackupAsync(request));
     }
@@ -81,14 +91,18 @@ public sealed class BackupOperationTests : SharedClusterTest
             backups.Add((await Db.CreateBackupAsync(new() { TableName = table, BackupName = name })).BackupDetails);
 
         var page = await Db.ListBackupsAsync(new() { TableName = table, Limit = 1 });
-        var rest = await Db.ListBackupsAsync(new() { TableName = table, ExclusiveStartBackupArn = page.LastEvaluatedBackupArn });
+        var rest = await Db.ListBackupsAsync(
+            new() { TableName = table, ExclusiveStartBackupArn = page.LastEvaluatedBackupArn });
         var none = await Db.ListBackupsAsync(
             new() { TableName = table, TimeRangeUpperBound = backups[0].BackupCreationDateTime!.Value.AddSeconds(-1) });
 
-        Assert.Equal(["first", "second"], page.BackupSummaries.Concat(rest.BackupSummaries).Select(static b => b.BackupName).Order());
+        Assert.Equal(
+            ["first", "second"],
+            page.BackupSummaries.Concat(rest.BackupSummaries).Select(static b => b.BackupName).Order());
         Assert.Null(rest.LastEvaluatedBackupArn);
         Assert.Empty(none.BackupSummaries);
-        await Assert.ThrowsAsync<TableNotFoundException>(() => Db.CreateBackupAsync(new() { TableName = "absent", BackupName = "any" }));
+        await Assert.ThrowsAsync<TableNotFoundException>(
+            () => Db.CreateBackupAsync(new() { TableName = "absent", BackupName = "any" }));
     }
 
     private static GlobalSecondaryIndex Index(string name) =>
@@ -127,7 +141,8 @@ public sealed class BackupOperationTests : SharedClusterTest
 
     private async Task<Amazon.DynamoDBv2.Model.TableDescription> WhenActive(string table)
     {
-        await Eventually("the table is restored", async () => (await Db.DescribeTableAsync(table)).Table.TableStatus == "ACTIVE");
+        await Eventually(
+            "the table is restored", async () => (await Db.DescribeTableAsync(table)).Table.TableStatus == "ACTIVE");
         return (await Db.DescribeTableAsync(table)).Table;
     }
 }

@@ -19,7 +19,8 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
         var restored = await Restore(table, $"'RestoreDateTime':{time}");
 
         Assert.Equal("ResourceNotFoundException", await Client.Fail("Scan", $"'TableName':'{restored}'"));
-        Assert.Equal("CREATING", (await Client.Call("DescribeTable", $"'TableName':'{restored}'")).Text("Table.TableStatus"));
+        Assert.Equal(
+            "CREATING", (await Client.Call("DescribeTable", $"'TableName':'{restored}'")).Text("Table.TableStatus"));
         await Fill(restored);
         Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
         Assert.Equal(["a=3", "c=1"], await Client.Items(table));
@@ -38,7 +39,9 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
             await Client.Put(table, "a", "2");
             await Client.Put(table, "b", "2");
         });
-        Assert.Equal("BackupInUseException", await Client.Fail("RestoreTableFromBackup", $"'BackupArn':'{arn}','TargetTableName':'early'"));
+        Assert.Equal(
+            "BackupInUseException",
+            await Client.Fail("RestoreTableFromBackup", $"'BackupArn':'{arn}','TargetTableName':'early'"));
         await Fill(table);
 
         Assert.False((await Catalog.Describe(table)).IsCapturing);
@@ -123,7 +126,8 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
         await Fill(restored);
 
         Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
-        Assert.Contains(Node.Requests.OfType<CommitRequest>().CountBy(static commit => commit.Token!), static n => n.Value == 2);
+        Assert.Contains(
+            Node.Requests.OfType<CommitRequest>().CountBy(static commit => commit.Token!), static n => n.Value == 2);
     }
 
     [Fact]
@@ -161,7 +165,9 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
     public async Task Recovery_is_enabled_and_reported_while_the_log_cannot_be_drained()
     {
         var (table, _) = await Client.CreateTable();
-        Node.Once(static request => request is LogExtentRequest { Drains: true }, static _ => Task.FromResult(InterceptedNode.Unknown));
+        Node.Once(
+            static request => request is LogExtentRequest { Drains: true },
+            static _ => Task.FromResult(InterceptedNode.Unknown));
 
         var enabled = await SetRecovery(table, "true");
 
@@ -197,13 +203,18 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
         Assert.Equal("PointInTimeRecoveryUnavailableException", await Fail("'UseLatestRestorableTime':true"));
 
         var enabled = await SetRecovery(table, "true,'RecoveryPeriodInDays':7");
-        Assert.Equal(("ENABLED", "7"), (enabled.Text("PointInTimeRecoveryStatus"), enabled.Text("RecoveryPeriodInDays")));
+        Assert.Equal(
+            ("ENABLED", "7"), (enabled.Text("PointInTimeRecoveryStatus"), enabled.Text("RecoveryPeriodInDays")));
         Assert.Null(enabled.At("EarliestRestorableDateTime"));
         await Complete(table);
 
         var earliest = (await SetRecovery(table, "true")).GetProperty("EarliestRestorableDateTime").GetDecimal();
-        Assert.Equal("InvalidRestoreTimeException", await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest - 0.001m}")));
-        Assert.Equal("InvalidRestoreTimeException", await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest + 3600}")));
+        Assert.Equal(
+            "InvalidRestoreTimeException",
+            await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest - 0.001m}")));
+        Assert.Equal(
+            "InvalidRestoreTimeException",
+            await Fail(FormattableString.Invariant($"'RestoreDateTime':{earliest + 3600}")));
         Assert.Equal("ValidationException", await Fail("'UseLatestRestorableTime':false"));
         await Fill(await Restore(table, FormattableString.Invariant($"'RestoreDateTime':{earliest}")));
     }
@@ -249,12 +260,14 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
     private async Task<string> Restore(string table, string when)
     {
         var target = TestCluster.NewTableName();
-        await Client.Call("RestoreTableToPointInTime", $"'SourceTableName':'{table}','TargetTableName':'{target}',{when}");
+        await Client.Call(
+            "RestoreTableToPointInTime", $"'SourceTableName':'{table}','TargetTableName':'{target}',{when}");
         return target;
     }
 
     private async Task<string> Backup(string table) =>
-        (await Client.Call("CreateBackup", $"'TableName':'{table}','BackupName':'nightly'")).Text("BackupDetails.BackupArn");
+        (await Client.Call("CreateBackup", $"'TableName':'{table}','BackupName':'nightly'"))
+            .Text("BackupDetails.BackupArn");
 
     private async Task<JsonElement> DescribeBackup(string arn) =>
         (await Client.Call("DescribeBackup", $"'BackupArn':'{arn}'")).GetProperty("BackupDescription");

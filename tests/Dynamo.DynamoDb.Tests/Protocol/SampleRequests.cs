@@ -21,19 +21,22 @@ internal static class SampleRequests
     ];
 
     /// <summary>Returns the requests for a table with the key <c>pk</c>. It throws for an unknown operation.</summary>
-    public static IEnumerable<string> Of(string operation, string table) => MembersOf(operation, table).Select(members =>
-        $"{{{members}}}".Replace('\'', '"').Replace("`", "\\\"").Replace('~', '\'').Replace("TABLE", table));
+    public static IEnumerable<string> Of(string operation, string table) =>
+        MembersOf(operation, table).Select(members =>
+            $"{{{members}}}".Replace('\'', '"').Replace("`", "\\\"").Replace('~', '\'').Replace("TABLE", table));
 
     private static string[] MembersOf(string operation, string table) => operation switch
     {
         "ListTables" or "DescribeLimits" => [""],
         "DescribeTable" or "DeleteTable" or "DescribeTimeToLive" => [Name],
         "DescribeContinuousBackups" or "ListBackups" or "ListStreams" => [Name],
-        "UpdateContinuousBackups" => [Name + ",'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':false}"],
+        "UpdateContinuousBackups" =>
+            [Name + ",'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':false}"],
         "CreateBackup" => [Name + ",'BackupName':'nightly'"],
         "DescribeBackup" or "DeleteBackup" => [Backup],
         "RestoreTableFromBackup" =>
-            [Backup + ",'TargetTableName':'shop-new'", Backup.Replace("TABLE", "shop-a") + ",'TargetTableName':'TABLE'"],
+            [Backup + ",'TargetTableName':'shop-new'",
+                Backup.Replace("TABLE", "shop-a") + ",'TargetTableName':'TABLE'"],
         "RestoreTableToPointInTime" =>
         [
             $"'SourceTableName':'TABLE','TargetTableName':'shop-new',{Latest}",

@@ -28,14 +28,16 @@ public sealed class GuideConsumerTests : SharedClusterTest
     {
         var page = await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, "streams.md"));
         var program = page.Split("```python")[1].Split("```")[0];
-        var start = new ProcessStartInfo("python3", ["-c", program, table, Path.Combine(directory.FullName, "checkpoint")])
+        var start = new ProcessStartInfo(
+            "python3", ["-c", program, table, Path.Combine(directory.FullName, "checkpoint")])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
 
         // A developer's own profile or endpoint must not send the requests elsewhere.
-        foreach (var name in start.Environment.Keys.Where(static name => name.StartsWith("AWS_", StringComparison.Ordinal)).ToList())
+        var inherited = start.Environment.Keys.Where(static name => name.StartsWith("AWS_", StringComparison.Ordinal));
+        foreach (var name in inherited.ToList())
             start.Environment.Remove(name);
         foreach (var name in (string[])["AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"])
             start.Environment[name] = Path.Combine(directory.FullName, "absent");

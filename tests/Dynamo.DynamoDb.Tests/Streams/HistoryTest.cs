@@ -20,7 +20,8 @@ public abstract class HistoryTest(SweptNode node) : IClassFixture<SweptNode>
     }
 
     /// <summary>Waits out the writes that began before capture did.</summary>
-    protected async Task Complete(string name) => await Node.Service.Histories.Complete(await Catalog.Describe(name), default);
+    protected async Task Complete(string name) =>
+        await Node.Service.Histories.Complete(await Catalog.Describe(name), default);
 
     /// <summary>Runs one attempt at each unfinished backup or restore with a name.</summary>
     protected async Task Fill(string name, CancellationToken cancel = default)
@@ -30,8 +31,8 @@ public abstract class HistoryTest(SweptNode node) : IClassFixture<SweptNode>
     }
 
     protected async Task<long> LogBytes(string name) =>
-        (await Histories.ReadSizes(node.Port, Catalog, await Catalog.List())).SingleOrDefault(size => size.Table == name)
-            ?.LogBytes ?? 0;
+        (await Histories.ReadSizes(node.Port, Catalog, await Catalog.List()))
+            .SingleOrDefault(size => size.Table == name)?.LogBytes ?? 0;
 
     /// <summary>Makes a table's log look as if a loss had been accepted since it began.</summary>
     protected Task Outdate(string name) =>

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Dynamo.DynamoDb.Tests;
 
-/// <summary>Calls the API with JSON in single quotes, and reads streams. The SDK for Streams is another package.</summary>
+/// <summary>
+/// Calls the API with JSON in single quotes, and reads streams. The SDK for Streams is another package.
+/// </summary>
 /// <param name="post">Sends an operation, and returns the response or the error.</param>
 internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
 {
@@ -25,12 +27,15 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
         }
     });
 
-    /// <summary>Returns a record as its event, key, old value and new value, for items with <c>pk</c> and <c>v</c>.</summary>
+    /// <summary>
+    /// Returns a record as its event, key, old value and new value, for items with <c>pk</c> and <c>v</c>.
+    /// </summary>
     public static string Show(JsonElement record)
     {
         string Image(string name) => record.At($"dynamodb.{name}") is not { } image ? "-"
             : image.At("v")?.EnumerateObject().Single().Value.GetString() ?? "?";
-        return $"{record.Text("eventName")} {record.Text("dynamodb.Keys.pk.S")} {Image("OldImage")} {Image("NewImage")}";
+        return $"{record.Text("eventName")} {record.Text("dynamodb.Keys.pk.S")} "
+            + $"{Image("OldImage")} {Image("NewImage")}";
     }
 
     public async Task<JsonElement> Call(string operation, string members)
@@ -45,7 +50,8 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
         (await post(operation, $"{{{members}}}")).At("__type")?.GetString()!.Split('#')[^1] ?? "none";
 
     /// <summary>Creates a table with the key <c>pk</c>, and returns its name and the ARN of its stream.</summary>
-    public async Task<(string Table, string Arn)> CreateTable(string? viewType = "NEW_AND_OLD_IMAGES", string? name = null)
+    public async Task<(string Table, string Arn)> CreateTable(
+        string? viewType = "NEW_AND_OLD_IMAGES", string? name = null)
     {
         name ??= TestCluster.NewTableName();
         var members = SampleRequests.Of("CreateTable", name).First()[1..^1];
@@ -53,14 +59,18 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
         return (name, created.At("TableDescription.LatestStreamArn")?.GetString() ?? "");
     }
 
-    /// <summary>Enables a stream with a view type or, without one, disables it. Returns the latest stream's ARN.</summary>
+    /// <summary>
+    /// Enables a stream with a view type or, without one, disables it. Returns the latest stream's ARN.
+    /// </summary>
     public async Task<string> SetStream(string table, string? viewType) =>
-        (await Call("UpdateTable", $"'TableName':'{table}',{Specification(viewType)}")).Text("TableDescription.LatestStreamArn");
+        (await Call("UpdateTable", $"'TableName':'{table}',{Specification(viewType)}"))
+            .Text("TableDescription.LatestStreamArn");
 
     public Task Put(string table, string key, string value) =>
         Call("PutItem", $"'TableName':'{table}','Item':{{'pk':{{'S':'{key}'}},'v':{{'S':'{value}'}}}}");
 
-    public Task Delete(string table, string key) => Call("DeleteItem", $"'TableName':'{table}','Key':{{'pk':{{'S':'{key}'}}}}");
+    public Task Delete(string table, string key) =>
+        Call("DeleteItem", $"'TableName':'{table}','Key':{{'pk':{{'S':'{key}'}}}}");
 
     /// <summary>Returns a table's items as <c>pk=v</c>, sorted.</summary>
     public async Task<string[]> Items(string table) =>
@@ -75,14 +85,17 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
     public async Task<string[]> Shards(string arn) =>
         [.. (await Describe(arn)).List("Shards").Select(static shard => shard.Text("ShardId"))];
 
-    public async Task<string> Iterator(string arn, string shard, string type = "TRIM_HORIZON", string? sequence = null) =>
+    public async Task<string> Iterator(
+        string arn, string shard, string type = "TRIM_HORIZON", string? sequence = null) =>
         (await Call("GetShardIterator", IteratorRequest(arn, shard, type, sequence))).Text("ShardIterator");
 
     public static string IteratorRequest(string arn, string shard, string type, string? sequence = null) =>
         $"'StreamArn':'{arn}','ShardId':'{shard}','ShardIteratorType':'{type}'"
         + (sequence is null ? "" : $",'SequenceNumber':'{sequence}'");
 
-    /// <summary>Reads until a shard has nothing more, and returns the iterator there, or null if the shard has ended.</summary>
+    /// <summary>
+    /// Reads until a shard has nothing more, and returns the iterator there, or null if the shard has ended.
+    /// </summary>
     public async Task<(List<JsonElement> Records, string? Next)> ReadOn(string iterator, int limit = 1000)
     {
         for (List<JsonElement> records = []; ;)
@@ -100,7 +113,8 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
     public async Task<List<JsonElement>> Records(string arn, int limit = 1000)
     {
         List<JsonElement> records = [];
-        foreach (var shard in await Shards(arn)) records.AddRange((await ReadOn(await Iterator(arn, shard), limit)).Records);
+        foreach (var shard in await Shards(arn))
+            records.AddRange((await ReadOn(await Iterator(arn, shard), limit)).Records);
         return [.. records.OrderBy(static record => record.Text("dynamodb.Keys.pk.S"), StringComparer.Ordinal)];
     }
 
@@ -126,5 +140,6 @@ internal static class JsonPaths
 
     public static string Text(this JsonElement json, string path) => json.At(path)!.Value.ToString();
 
-    public static List<JsonElement> List(this JsonElement json, string path) => [.. json.At(path)!.Value.EnumerateArray()];
+    public static List<JsonElement> List(this JsonElement json, string path) =>
+        [.. json.At(path)!.Value.EnumerateArray()];
 }

@@ -13,7 +13,8 @@ public sealed class StreamErrorTests : SharedClusterTest
         var (_, arn) = await Client.CreateTable();
         var iterator = await Client.Iterator(arn, (await Client.Shards(arn))[0]);
         var position = ShardIterator.Parse(iterator).Position;
-        Task<string> Read(string text, int limit = 1) => Client.Fail("GetRecords", $"'ShardIterator':'{text}','Limit':{limit}");
+        Task<string> Read(string text, int limit = 1) =>
+            Client.Fail("GetRecords", $"'ShardIterator':'{text}','Limit':{limit}");
 
         Assert.Equal("none", await Read(iterator));
         Assert.Equal("LimitExceededException", await Read(iterator, limit: 1001));
@@ -50,7 +51,8 @@ public sealed class StreamErrorTests : SharedClusterTest
         Assert.Equal(Validation, await Client.Fail("DescribeStream", $"'StreamArn':'{TableDefinition.ArnOf(table)}'"));
         Assert.Equal(NotFound, await Client.Fail("ListStreams", "'TableName':'absent'"));
         Assert.Equal(
-            NotFound, await Client.Fail("GetShardIterator", StreamClient.IteratorRequest(arn, new string('x', 30), "LATEST")));
+            NotFound,
+            await Client.Fail("GetShardIterator", StreamClient.IteratorRequest(arn, new string('x', 30), "LATEST")));
     }
 
     [Fact]
@@ -63,7 +65,8 @@ public sealed class StreamErrorTests : SharedClusterTest
 
         var page = await Client.Call("ListStreams", $"'TableName':'{table}','Limit':1");
         var rest = await Client.Call("ListStreams", $"'TableName':'{table}','ExclusiveStartStreamArn':'{first}'");
-        var some = await Client.Call("DescribeStream", $"'StreamArn':'{second}','Limit':2,'ExclusiveStartShardId':'{shards[0]}'");
+        var some = await Client.Call(
+            "DescribeStream", $"'StreamArn':'{second}','Limit':2,'ExclusiveStartShardId':'{shards[0]}'");
 
         Assert.Equal(first, page.Text("LastEvaluatedStreamArn"));
         Assert.Equal(second, Assert.Single(rest.List("Streams")).Text("StreamArn"));

@@ -23,7 +23,8 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
     {
         var (table, first) = await Client.CreateTable();
         await Client.Put(table, "a", "1");
-        var enable = $"'TableName':'{table}','StreamSpecification':{{'StreamEnabled':true,'StreamViewType':'KEYS_ONLY'}}";
+        var enable =
+            $"'TableName':'{table}','StreamSpecification':{{'StreamEnabled':true,'StreamViewType':'KEYS_ONLY'}}";
         Assert.Equal("ValidationException", await Client.Fail("UpdateTable", enable));
 
         await Client.SetStream(table, null);
@@ -63,7 +64,8 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
         var (table, arn) = await Client.CreateTable();
         await Client.Put(table, "a", "1");
         var shard = await Client.BusyShard(arn);
-        var (stalled, sequence) = (await Client.Iterator(arn, shard), (await Client.Records(arn))[0].Text("dynamodb.SequenceNumber"));
+        var stalled = await Client.Iterator(arn, shard);
+        var sequence = (await Client.Records(arn))[0].Text("dynamodb.SequenceNumber");
         await Maintain(table);
         Assert.NotEqual(0, await LogBytes(table));
 
@@ -73,7 +75,8 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
         Assert.Equal("TrimmedDataAccessException", await Client.Fail("GetRecords", $"'ShardIterator':'{stalled}'"));
         Assert.Equal(
             "TrimmedDataAccessException",
-            await Client.Fail("GetShardIterator", StreamClient.IteratorRequest(arn, shard, "AT_SEQUENCE_NUMBER", sequence)));
+            await Client.Fail(
+                "GetShardIterator", StreamClient.IteratorRequest(arn, shard, "AT_SEQUENCE_NUMBER", sequence)));
         await Client.Put(table, "a", "2");
         Assert.Equal(["MODIFY a 1 2"], await Client.Changes(arn));
 
@@ -90,7 +93,8 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
         Node.Before(static request => request is Core.ConsistentWriteRequest, async () =>
         {
             await Client.Put(table, "a", "1");
-            (shard, sequence) = (await Client.BusyShard(arn), (await Client.Records(arn))[0].Text("dynamodb.SequenceNumber"));
+            shard = await Client.BusyShard(arn);
+            sequence = (await Client.Records(arn))[0].Text("dynamodb.SequenceNumber");
         });
 
         await Client.SetStream(table, null);
@@ -103,7 +107,8 @@ public sealed class StreamLifecycleTests(SweptNode node) : HistoryTest(node)
     {
         var (table, old) = await Client.CreateTable();
         await Client.Put(table, "a", "1");
-        var (iterator, before) = (await Client.Iterator(old, await Client.BusyShard(old)), await Catalog.Describe(table));
+        var iterator = await Client.Iterator(old, await Client.BusyShard(old));
+        var before = await Catalog.Describe(table);
 
         await Outdate(table);
 

@@ -34,7 +34,8 @@ public sealed class StreamRecordTests : SharedClusterTest
         await Client.Delete(table, "absent");
         await Client.Call("UpdateItem", $"{key},'UpdateExpression':'REMOVE nothing'");
         await Client.Call(
-            "TransactWriteItems", $"'TransactItems':[{{'ConditionCheck':{{{key},'ConditionExpression':'attribute_exists(v)'}}}}]");
+            "TransactWriteItems",
+            $"'TransactItems':[{{'ConditionCheck':{{{key},'ConditionExpression':'attribute_exists(v)'}}}}]");
         var failure = await Client.Fail("DeleteItem", $"{key},'ConditionExpression':'attribute_not_exists(v)'");
 
         Assert.Equal("ConditionalCheckFailedException", failure);
@@ -47,12 +48,18 @@ public sealed class StreamRecordTests : SharedClusterTest
         var (table, arn) = await Client.CreateTable();
         static string Item(string key, int value) => $"'Item':{{'pk':{{'S':'{key}'}},'v':{{'N':'{value}'}}}}";
 
-        await Client.Call("BatchWriteItem", $"'RequestItems':{{'{table}':[{{'PutRequest':{{{Item("a", 1)}}}}},{{'PutRequest':{{{Item("b", 1)}}}}}]}}");
+        await Client.Call(
+            "BatchWriteItem",
+            $"'RequestItems':{{'{table}':[{{'PutRequest':{{{Item("a", 1)}}}}},{{'PutRequest':{{{Item("b", 1)}}}}}]}}");
         await Client.Call("TransactWriteItems", $"'TransactItems':[{{'Put':{{'TableName':'{table}',{Item("a", 2)}}}}},"
             + $"{{'Delete':{{'TableName':'{table}','Key':{{'pk':{{'S':'b'}}}}}}}}]");
-        await Client.Call("ExecuteStatement", $"'Statement':'UPDATE \\\"{table}\\\" SET v = 3 WHERE pk = ?','Parameters':[{{'S':'a'}}]");
+        await Client.Call(
+            "ExecuteStatement",
+            $"'Statement':'UPDATE \\\"{table}\\\" SET v = 3 WHERE pk = ?','Parameters':[{{'S':'a'}}]");
 
-        Assert.Equal(["INSERT a - 1", "MODIFY a 1 2", "MODIFY a 2 3", "INSERT b - 1", "REMOVE b 1 -"], await Client.Changes(arn));
+        Assert.Equal(
+            ["INSERT a - 1", "MODIFY a 1 2", "MODIFY a 2 3", "INSERT b - 1", "REMOVE b 1 -"],
+            await Client.Changes(arn));
     }
 
     [Fact]
@@ -63,13 +70,15 @@ public sealed class StreamRecordTests : SharedClusterTest
         var update = $"'TableName':'{table}','Key':{{'pk':{{'S':'a'}}}},'UpdateExpression':'ADD v :one',"
             + "'ExpressionAttributeValues':{':one':{'N':'1'}}";
 
-        await Task.WhenAll(Enumerable.Range(0, Updates).Select(i => StreamClient.Of(Cluster, i % 3).Call("UpdateItem", update)));
+        await Task.WhenAll(
+            Enumerable.Range(0, Updates).Select(i => StreamClient.Of(Cluster, i % 3).Call("UpdateItem", update)));
 
         var records = await Client.Records(arn, limit: 7);
         Assert.Equal(
             Enumerable.Range(0, Updates).Select(static i => i == 0 ? "INSERT a - 1" : $"MODIFY a {i} {i + 1}"),
             records.Select(StreamClient.Show));
-        var numbers = records.ConvertAll(static record => BigInteger.Parse(record.Text("dynamodb.SequenceNumber"), null));
+        var numbers = records.ConvertAll(
+            static record => BigInteger.Parse(record.Text("dynamodb.SequenceNumber"), null));
         Assert.Equal(numbers.Distinct().Order(), numbers);
         Assert.Equal(Updates, records.DistinctBy(static record => record.Text("eventID")).Count());
     }
@@ -84,7 +93,8 @@ public sealed class StreamRecordTests : SharedClusterTest
         var images = (await Client.Changes(arn)).Select(static change => change.Split(' ')).ToList();
         Assert.Equal("abcdef", string.Concat(images.Select(static image => image[3][0]).Order()));
         Assert.All(images.Zip(images.Skip(1)), static pair => Assert.True(pair.First[3] == pair.Second[2]));
-        var first = await Client.Call("GetRecords", $"'ShardIterator':'{await Client.Iterator(arn, await Client.BusyShard(arn))}'");
+        var first = await Client.Call(
+            "GetRecords", $"'ShardIterator':'{await Client.Iterator(arn, await Client.BusyShard(arn))}'");
         Assert.Single(first.List("Records"));
     }
 
@@ -98,7 +108,8 @@ public sealed class StreamRecordTests : SharedClusterTest
         await Client.Delete(table, "b");
 
         await Client.Call("UpdateTimeToLive", SampleRequests.Of("UpdateTimeToLive", table).First()[1..^1]);
-        await Eventually("the item expires", async () => (await Client.Call("Scan", $"'TableName':'{table}'")).Text("Count") == "0");
+        await Eventually(
+            "the item expires", async () => (await Client.Call("Scan", $"'TableName':'{table}'")).Text("Count") == "0");
 
         Assert.Equal(
             [null, "dynamodb.amazonaws.com", null, null],
@@ -110,7 +121,8 @@ public sealed class StreamRecordTests : SharedClusterTest
     {
         var (table, arn) = await Client.CreateTable("NEW_IMAGE");
         foreach (var value in (string[])["1", "2", "3"]) await Client.Put(table, "a", value);
-        var (shard, second) = (await Client.BusyShard(arn), (await Client.Records(arn))[1].Text("dynamodb.SequenceNumber"));
+        var shard = await Client.BusyShard(arn);
+        var second = (await Client.Records(arn))[1].Text("dynamodb.SequenceNumber");
         await Client.Put(table, "a", "4");
         string[] iterators =
         [
@@ -125,6 +137,7 @@ public sealed class StreamRecordTests : SharedClusterTest
         var read = await Task.WhenAll(iterators.Select(iterator => Client.ReadOn(iterator)));
         Assert.Equal(
             ["2345", "345", "5"],
-            read.Select(static shard => string.Concat(shard.Records.Select(static r => r.Text("dynamodb.NewImage.v.S")))));
+            read.Select(
+                static shard => string.Concat(shard.Records.Select(static r => r.Text("dynamodb.NewImage.v.S")))));
     }
 }

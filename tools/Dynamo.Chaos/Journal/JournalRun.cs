@@ -113,7 +113,7 @@ internal sealed class JournalRun(ChaosOptions options, Fleet fleet, string run, 
         cancel.ThrowIfCancellationRequested();
     }
 
-    // Only the first application has the setting, so the other must notice the log by itself.
+    // Only the first application has the setting, so the other must detect the log automatically.
     private LaunchedProcess StartWriter(int application) => Start(
         "journal-load", "--counters", string.Join(',', CountersOf(application)),
         "--global-queries", $"{application == 0}");

@@ -27,7 +27,9 @@ internal readonly record struct ConsistentRow(Ballot Promised, Ballot Accepted, 
     /// <summary>Whether a row is stored.</summary>
     public bool Exists => !Promised.IsNone;
 
-    /// <summary>Whether the row has a value, an intent or pending changes. Any other row counts as a tombstone.</summary>
+    /// <summary>
+    /// Whether the row has a value, an intent or pending changes. Any other row counts as a tombstone.
+    /// </summary>
     public bool HasContent =>
         !Accepted.IsNone && (!Record.IsDeleted || Record.Intent is not null || !Record.Changes.IsEmpty);
 

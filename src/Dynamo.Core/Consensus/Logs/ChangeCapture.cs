@@ -59,7 +59,13 @@ internal static class ChangeCapture
     {
         var (count, version, bytes) = (0, 0L, 0L);
         foreach (var change in record.Changes)
-            if (change.Log == log) (count, version, bytes) = (count + 1, change.Version, bytes + change.Bytes);
+        {
+            if (change.Log != log) continue;
+            count++;
+            version = change.Version;
+            bytes += change.Bytes;
+        }
+
         var isUrgent = count >= MaxPending / 8 || bytes >= MaxPendingBytes / 8;
         return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent);
     }

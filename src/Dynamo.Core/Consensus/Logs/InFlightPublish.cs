@@ -65,7 +65,8 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
 
     private void ReadKeys(LogHead head)
     {
-        Adopt(_head = head);
+        _head = head;
+        Adopt(head);
         _keys = publisher.TakeKeys(Now);
         _reading = _keys.Count;
         WakeAt(Now + Node.Settings.ReplicaTimeout, () =>
@@ -135,7 +136,10 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             // Clocks differ, so a key's times are made monotonic before the stable sort.
             var (name, time) = (key.Key.Name.ToArray(), 0L);
             foreach (var change in changes)
-                entries.Add((time = Math.Max(time, change.Time), new LogEntry(name, change)));
+            {
+                time = Math.Max(time, change.Time);
+                entries.Add((time, new LogEntry(name, change)));
+            }
         }
 
         return new LogPage(

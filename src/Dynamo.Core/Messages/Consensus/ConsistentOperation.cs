@@ -19,7 +19,9 @@ internal sealed record ConsistentOperation(
     /// <summary>The intent to place, apply or discard.</summary>
     public Intent? Intent { get; init; }
 
-    /// <summary>The change log in which to record a write, or whose changes to clear. A lock's is in its intent.</summary>
+    /// <summary>
+    /// The change log in which to record a write, or whose changes to clear. A lock's is in its intent.
+    /// </summary>
     public Capture? Capture { get; init; }
 
     /// <summary>The range to read.</summary>
@@ -86,7 +88,9 @@ internal enum OperationKind
     /// <summary>A read of the rows in a range of the key's partition key.</summary>
     Range,
 
-    /// <summary>Removes a log's pending changes up to a version. It keeps the key's version, and ignores locks.</summary>
+    /// <summary>
+    /// Removes a log's pending changes up to a version. It keeps the key's version, and ignores locks.
+    /// </summary>
     Clear,
 }
 
