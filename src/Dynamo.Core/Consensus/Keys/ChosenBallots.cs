@@ -5,14 +5,24 @@ namespace Dynamo.Core;
 internal sealed class ChosenBallots
 {
     private const int GenerationSize = 32_768;
+    private static readonly TimeSpan AlwaysRecent = TimeSpan.FromMinutes(1);
 
     // Keys that are not written for two generations are forgotten.
     private Dictionary<Key, Ballot> _recent = [], _older = [];
+    private Instant _recentSince = Instant.Never, _olderSince = Instant.Never;
 
-    public void Add(Key key, Ballot ballot)
+    /// <summary>Returns whether a peer probably still has the entry of a write that it made at a time.</summary>
+    /// <remarks>Peers have a similar load, so they remember as long as this node, unless it has restarted.</remarks>
+    public bool IsRecent(Instant writtenAt, Instant now) =>
+        writtenAt + AlwaysRecent >= now || writtenAt >= Instant.Min(_olderSince, _recentSince);
+
+    public void Add(Key key, Ballot ballot, Instant now)
     {
+        if (_recentSince == Instant.Never) _recentSince = now;
         if (_recent.Count == GenerationSize)
         {
+            _olderSince = _recentSince;
+            _recentSince = now;
             _older = _recent;
             _recent = [];
         }

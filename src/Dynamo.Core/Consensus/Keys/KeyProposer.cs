@@ -15,7 +15,6 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 {
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan RecentWrite = TimeSpan.FromMinutes(1);
 
     private readonly List<PendingOperation> _queue = [];
     private Phase _phase;
@@ -132,7 +131,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private bool TryRequestBallot(ConsistentRow row)
     {
         if (_phase != Phase.Idle || Node.View.SpokenLevel < BallotRequest.Level || !MayFollow(row, row.Accepted)
-            || new Instant(row.Record.LatestTimestamp) + RecentWrite < Node.Now) return false;
+            || !Node.ChosenBallots.IsRecent(new Instant(row.Record.LatestTimestamp), Node.Now)) return false;
         foreach (var voter in group.Configuration.Voters)
         {
             var peer = voter.Node;
@@ -155,7 +154,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
     private void OnBallotResponse(Vote vote)
     {
-        if (vote == Vote.Granted) Node.ChosenBallots.Add(key, _latest.Accepted);
+        if (vote == Vote.Granted) Node.ChosenBallots.Add(key, _latest.Accepted, Node.Now);
         if (vote == Vote.Preempted) Yield();
         StartRound();
     }
@@ -213,7 +212,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (!Node.View.Clock.IsTrusted && !RejectWhatNeedsClock()) return;
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Proposal.Verify(_latest.Record, record, _queue);
-        _proposed = record;
+        _proposed = record.Changes.IsEmpty ? Record.Empty : record;
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
     }
 
@@ -243,13 +242,13 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private void OnChosen()
     {
         Invariant.Holds(_phase == Phase.Accepting, "Only a majority of accepts chooses a value.");
-        Node.ChosenBallots.Add(key, _ballot);
+        Node.ChosenBallots.Add(key, _ballot, Node.Now);
         _failures = 0;
         _timeouts = 0;
 
         // The publisher's own rounds would otherwise announce its keys again and again.
-        if (_queue.Exists(static pending => pending.IsBackground || pending.Operation.Kind
-            is not (OperationKind.Read or OperationKind.ReadIfAgreed or OperationKind.Clear)))
+        if (!_proposed.Changes.IsEmpty && _queue.Exists(static pending => pending.IsBackground
+            || pending.Operation.Kind is not (OperationKind.Read or OperationKind.ReadIfAgreed or OperationKind.Clear)))
             Node.Unpublished.Announce(key, _proposed);
         foreach (var pending in _queue)
         {
