@@ -14,6 +14,9 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     private readonly Key _key = first.Write.Key;
     private readonly List<PendingWrite> _writes = [first];
 
+    // The result of the previous turn, which saves the first attempt a read, and the result of this one.
+    private StoredItem? _assumed = queue.LastStored(first.Write.Key), _stored;
+
     private enum Attempt
     {
         /// <summary>Each write has its final result.</summary>
@@ -39,7 +42,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             }
         }
 
-        queue.Leave(_key);
+        queue.Leave(_key, _stored);
         for (var i = 1; i < _writes.Count; i++) _writes[i].ReportInBackground();
         if (_writes.Count > 0) _writes[0].Report();
     }
@@ -102,10 +105,14 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     {
         var call = writes.MinBy(static write => write.Call.Remaining)!.Call;
         var isBlind = !writes.Exists(static write => write.NeedsRead);
-        var old = isBlind ? null : await call.Items.Read(_key, call.Remaining).ConfigureAwait(false);
+        var assumed = isBlind ? null : _assumed;
+        (_assumed, _stored) = (null, null);
+        var old = isBlind ? null : assumed ?? await call.Items.Read(_key, call.Remaining).ConfigureAwait(false);
         var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
         var changes = Evaluate(writes, table, old?.Item, isBlind);
-        if (changes is not [.., var change]) return Attempt.Ended;
+
+        // Only the compare-and-set shows that an assumed item was current.
+        if (changes is not [.., var change]) return assumed is null ? Attempt.Ended : Attempt.Retry;
         if (table.IsCapturing && changes.Sum(static step => step.New?.Bytes.Length ?? 0) > LogPage.MaxBytes
             && writes.Count > 1)
             return Attempt.Split;
@@ -120,13 +127,16 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         };
         switch (await call.Node.Execute(request).ConfigureAwait(false))
         {
-            case Stored:
+            case Stored stored:
+                _stored = change.New is null ? null : new StoredItem(Item.FromBytes(change.New.Bytes), stored.Context);
                 await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);
                 return Attempt.Ended;
             case ConditionFailed:
                 return Attempt.Retry;
             case TooLarge or BadRequest when writes.Count > 1:
                 return Attempt.Split;
+            case TooLarge or BadRequest when assumed is not null:
+                return Attempt.Retry;
             case var failure:
                 // After an unknown outcome, another evaluation could apply an ADD twice, or fail a condition on the
                 // request's own write.

@@ -9,7 +9,7 @@ internal sealed class ItemQueue(TimeProvider time)
 {
     // The node nearest to an item's proposer wins every race for as long as it has requests. It therefore pauses for
     // the length of one turn after this many, so that the other nodes are not starved.
-    private const int TurnsBetweenPauses = 8;
+    private const int TurnsBetweenPauses = 16;
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(100);
 
@@ -18,7 +18,7 @@ internal sealed class ItemQueue(TimeProvider time)
     // A key is present while a request has its turn. Its value is null until a second request arrives.
     private readonly Dictionary<Key, Waiters?> _busy = [];
 
-    /// <summary>Waits for an item's turn. Returns false at the timeout; otherwise call <see cref="Leave"/>.</summary>
+    /// <summary>Waits for an item's turn. Returns false at the timeout; otherwise call <see cref="Leave(Key)"/>.</summary>
     public async ValueTask<bool> Enter(Key key, TimeSpan timeout) =>
         await Enter(key, timeout, write: null).ConfigureAwait(false) == Turn.Granted;
 
@@ -48,14 +48,24 @@ internal sealed class ItemQueue(TimeProvider time)
         }
     }
 
+    /// <summary>Returns the item that the previous turn has stored, or null. The caller must have the turn.</summary>
+    public StoredItem? LastStored(Key key)
+    {
+        lock (_lock) return _busy[key]?.LastStored;
+    }
+
     /// <summary>Passes an item's turn to the request that has waited longest.</summary>
-    public void Leave(Key key)
+    public void Leave(Key key) => Leave(key, stored: null);
+
+    /// <summary>Passes an item's turn on, together with the item that it has stored, or null.</summary>
+    public void Leave(Key key, StoredItem? stored)
     {
         lock (_lock)
         {
             if (_busy[key] is { } waiters)
             {
                 var pause = ++waiters.Turns % TurnsBetweenPauses == 0 ? PauseAfter(waiters.TurnBeganAt) : TimeSpan.Zero;
+                waiters.LastStored = pause == TimeSpan.Zero ? stored : null;
                 waiters.TurnBeganAt = time.GetTimestamp();
                 while (waiters.Queue.TryDequeue(out var next))
                     if (next.Turn.TrySetResult(pause)) return;
@@ -86,6 +96,8 @@ internal sealed class ItemQueue(TimeProvider time)
 
         public int Turns { get; set; }
 
+        public StoredItem? LastStored { get; set; }
+
         public long TurnBeganAt { get; set; }
     }
 }
@@ -93,7 +105,7 @@ internal sealed class ItemQueue(TimeProvider time)
 /// <summary>The result of waiting in an <see cref="ItemQueue"/>.</summary>
 internal enum Turn
 {
-    /// <summary>The request has the turn, and must call <see cref="ItemQueue.Leave"/>.</summary>
+    /// <summary>The request has the turn, and must call <see cref="ItemQueue.Leave(Key)"/>.</summary>
     Granted,
 
     /// <summary>The request that has the turn has taken the write, and reports its result.</summary>

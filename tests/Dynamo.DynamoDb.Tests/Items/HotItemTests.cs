@@ -14,7 +14,7 @@ public sealed class HotItemTests : ItemTableTest
     private string Target => $"'TableName':'{Table}','Key':{{'pk':{{'S':'a'}}}}";
 
     [Fact]
-    public async Task Queued_writes_share_one_read_and_one_write_and_each_gets_its_own_result()
+    public async Task Queued_writes_need_no_read_and_share_one_write_and_each_gets_its_own_result()
     {
         await HoldFirstIncrement();
         var (second, failed, third) = (Add(), Add("n = :one"), Add());
@@ -25,7 +25,7 @@ public sealed class HotItemTests : ItemTableTest
         Assert.Equal(["2", "3", "3", "1"], (await Task.WhenAll(second, third, deleted, recreated)).Select(NumberOf));
         Assert.Equal("ConditionalCheckFailedException", await CodeOf(failed));
         Assert.Equal("1", await ReadN("a"));
-        Assert.Equal((2, 2), (_node.Requests.Count(InterceptedNode.IsItemRead), _node.Requests.Count(IsWrite)));
+        Assert.Equal((1, 2), (_node.Requests.Count(InterceptedNode.IsItemRead), _node.Requests.Count(IsWrite)));
     }
 
     [Fact]
@@ -37,6 +37,24 @@ public sealed class HotItemTests : ItemTableTest
         _release.SetResult();
 
         Assert.Equal(["1", "2"], (await calls).Select(NumberOf));
+    }
+
+    [Fact]
+    public async Task A_condition_does_not_fail_on_the_result_of_the_previous_turn()
+    {
+        _node = new InterceptedNode(Cluster, _time);
+        Task<JsonElement>? late = null;
+        _node.Once(IsWrite, async execute =>
+        {
+            var stored = await execute();
+            await Db.UpdateItemAsync(Increment(Table, "a"));
+            late = Add("n > :one");
+            return stored;
+        });
+
+        await Add();
+
+        Assert.Equal("3", NumberOf(await late!));
     }
 
     [Theory]
@@ -100,10 +118,10 @@ public sealed class HotItemTests : ItemTableTest
     {
         await HoldFirstIncrement();
         Task[] calls = [Add(), Add()];
-        _node.Once(InterceptedNode.IsItemRead, execute =>
+        _node.Once(IsWrite, _ =>
         {
             _time.Advance(InterceptedNode.Timeout * 0.9);
-            return execute();
+            return Task.FromResult<Outcome>(new ConditionFailed(KeyExists: true));
         });
         _release.SetResult();
 

@@ -34,7 +34,7 @@ public sealed class ItemQueueTests
     public async Task A_busy_queue_pauses_so_that_other_nodes_can_write()
     {
         await _queue.Enter(A, Hour);
-        var waiters = Enumerable.Range(0, 8).Select(_ => _queue.Enter(A, Hour).AsTask()).ToList();
+        var waiters = Enumerable.Range(0, 16).Select(_ => _queue.Enter(A, Hour).AsTask()).ToList();
         foreach (var waiter in waiters[..^1])
         {
             _queue.Leave(A);
