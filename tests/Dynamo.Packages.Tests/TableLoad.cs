@@ -25,8 +25,10 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
 
     public Task CreateTable() => Retry(0, static async client =>
     {
-        if ((await client.ListTablesAsync()).TableNames is null or [])
-            await client.CreateTableAsync(ChaosTable.Create());
+        // 0.5.0 rejects a table with a stream.
+        var request = ChaosTable.Create();
+        request.StreamSpecification = null;
+        if ((await client.ListTablesAsync()).TableNames is null or []) await client.CreateTableAsync(request);
         var table = (await client.DescribeTableAsync(ChaosTable.Name)).Table;
         return table.TableStatus == TableStatus.ACTIVE ? table : null!;
     });
