@@ -18,7 +18,7 @@ internal sealed class ItemQueue(TimeProvider time)
     // A key is present while a request has its turn. Its value is null until a second request arrives.
     private readonly Dictionary<Key, Waiters?> _busy = [];
 
-    /// <summary>Waits for an item's turn. Returns false at the timeout; otherwise call <see cref="Leave(Key)"/>.</summary>
+    /// <summary>Waits for an item's turn. Returns false on timeout; else call <see cref="Leave(Key)"/>.</summary>
     public async ValueTask<bool> Enter(Key key, TimeSpan timeout) =>
         await Enter(key, timeout, write: null).ConfigureAwait(false) == Turn.Granted;
 
