@@ -2,6 +2,7 @@
 import { $, announce, h } from "./dom.js";
 import { post, request } from "./api.js";
 import { duration, plural, timeLeft } from "./format.js";
+import { confirmButton } from "./forms.js";
 import { draftOf, editOf } from "./value.js";
 
 export function editor(target) {
@@ -95,20 +96,7 @@ const quorumQuery = () => ($("quorum").value ? `w=${$("quorum").value}` : "");
 const deleteKeyButton = (target) => deleteButton("the key", () => write(target, "The key is deleted.", () =>
   request(`${target.path}?${quorumQuery()}`, { method: "DELETE", headers: { "X-Riak-Vclock": target.seen.context } })));
 
-// A delete button that requires a second, confirming click.
-export function deleteButton(what, act) {
-  const button = h("button", { type: "button", id: "delete", class: "danger" }, `Delete ${what}`);
-  let isConfirming = false;
-  button.onblur = () => { isConfirming = false; button.textContent = `Delete ${what}`; };
-  button.onclick = () => {
-    if (isConfirming) return act();
-    isConfirming = true;
-    button.textContent = "Yes, delete it now";
-    announce(`Press again to delete ${what}.`);
-    return undefined;
-  };
-  return button;
-}
+export const deleteButton = (what, act) => confirmButton("delete", "Delete", what, act);
 
 let isWriting = false;
 

@@ -1,5 +1,5 @@
 // The cards, fields and forms of the Tables view.
-import { h } from "./dom.js";
+import { announce, h } from "./dom.js";
 
 // The heading can take the focus, when the control that had it is replaced.
 export const card = (id, title, ...content) => h("section", { class: "card", "aria-labelledby": `head-${id}` },
@@ -13,6 +13,20 @@ export const select = (properties, options) => h("select", properties, options.m
 export const field = (label, control, className) => h("label", { class: className }, label, control);
 
 export const button = (id, text, onclick, className) => h("button", { type: "button", id, class: className, onclick }, text);
+
+// A button that requires a second, confirming click.
+export function confirmButton(id, verb, what, act) {
+  const element = button(id, `${verb} ${what}`, (event) => {
+    if (isConfirming) return act(event);
+    isConfirming = true;
+    element.textContent = `Yes, ${verb.toLowerCase()} it now`;
+    announce(`Press again to ${verb.toLowerCase()} ${what}.`);
+    return undefined;
+  }, "danger");
+  let isConfirming = false;
+  element.onblur = () => { isConfirming = false; element.textContent = `${verb} ${what}`; };
+  return element;
+}
 
 export const errorLine = (id) => h("p", { id, class: "wrong", role: "alert" });
 
@@ -39,6 +53,15 @@ export function actionForm(id, action, ...content) {
   const error = errorLine(`${id}-wrong`);
   const run = actionRunner(error);
   return h("form", { id, class: "fields", onsubmit: (event) => { event.preventDefault(); run(action); } }, content, error);
+}
+
+// A confirmed action that turns a feature off, beside a note on its effect. Its error is shown in the element ID-wrong.
+export function disableRow(id, what, effect, action) {
+  const error = errorLine(`${id}-wrong`);
+  const run = actionRunner(error);
+  // What is lost cannot be restored, so the second half of a double click does not confirm.
+  const disable = confirmButton(id, "Disable", what, (event) => { if (event.detail < 2) run(action); });
+  return h("div", { class: "disable" }, h("div", { class: "pager" }, disable, h("span", { class: "quiet" }, effect)), error);
 }
 
 export const submit = (text, className = "main") => h("button", { type: "submit", class: className }, text);

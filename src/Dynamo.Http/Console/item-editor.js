@@ -1,8 +1,7 @@
 // The card that creates, edits and deletes an item. A write applies only if the stored item is the one that was read.
 import { announce, h } from "./dom.js";
 import { call, callIfUnchanged, keyOf, keysOf } from "./dynamodb.js";
-import { deleteButton } from "./editor.js";
-import { actionRunner, button, errorLine, field, select } from "./forms.js";
+import { actionRunner, button, confirmButton, errorLine, field, select } from "./forms.js";
 import { formatItem, parseItem } from "./item-json.js";
 
 const PLAIN_HINT = 'Sets and binary values are tagged: {"$SS": ["a"]}, {"$NS": [1]}, {"$B": "Base64"}, {"$BS": ["Base64"]}.';
@@ -100,8 +99,8 @@ export class ItemEditor {
       h("div", { class: "key-form" }, field("Format", format, "medium")), field("Attributes", text), hint,
       h("div", { class: "buttons" }, h("button", { type: "submit", id: "item-save", class: "main" }, "Save"), this.#closeButton("Cancel"),
         stored && button("item-copy", "Copy to a new item", () => run(() => this.#drawForm(null, parsed()))),
-        stored && Object.assign(deleteButton("the item", () => write("The item is deleted.", () =>
-          callIfUnchanged("DeleteItem", { TableName, Key: keyOf(this.#page.table, stored) }, stored))), { id: "item-delete" })),
+        stored && confirmButton("item-delete", "Delete", "the item", () => write("The item is deleted.", () =>
+          callIfUnchanged("DeleteItem", { TableName, Key: keyOf(this.#page.table, stored) }, stored)))),
       error));
     this.#hasEdits = () => text.value !== unedited;
   }

@@ -1,7 +1,7 @@
-// The tab that restores a table to a point in time, or deletes it.
+// The tab that restores a table to a point in time, or deletes it, and the card that restores a deleted table.
 import { $, announce, h } from "./dom.js";
-import { call } from "./dynamodb.js";
-import { actionForm, card, field, submit, textInput } from "./forms.js";
+import { call, timeOf } from "./dynamodb.js";
+import { actionForm, card, disableRow, field, submit, textInput } from "./forms.js";
 
 export function recoveryTab(page) {
   const content = h("div");
@@ -12,7 +12,9 @@ export function recoveryTab(page) {
     if (isEnabled === wasEnabled) return;
     wasEnabled = isEnabled;
     const hadFocus = content.contains(document.activeElement);
-    content.replaceChildren(isEnabled ? restoreForm(page) : enableForm(page));
+    content.replaceChildren(...isEnabled
+      ? [restoreForm(page, `${page.name}-restored`, "The items are restored into a new table. This table does not change."), disableForm(page)]
+      : [enableForm(page)]);
     if (hadFocus) $("head-restore").focus();
   }
 
@@ -22,28 +24,33 @@ export function recoveryTab(page) {
   };
 }
 
-function enableForm(page) {
-  const enable = async () => {
-    await call("UpdateContinuousBackups", { TableName: page.name, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled: true } });
-    await page.refresh();
-  };
-  return actionForm("enable-recovery", enable,
-    h("p", null, "Point-in-time recovery is off. Once it is on, the table can be restored to any later time."),
-    h("div", null, submit("Enable recovery")));
+// backup is the SYSTEM backup that a table leaves if it is deleted with recovery enabled.
+export const deletedTableCard = (page, backup) => card("restore", "Restore to a point in time", restoreForm(page, page.name,
+  `The table was deleted at ${timeOf(backup.BackupCreationDateTime)}, and can be restored until ${timeOf(backup.BackupExpiryDateTime)}.`));
+
+async function setRecovery(page, PointInTimeRecoveryEnabled) {
+  await call("UpdateContinuousBackups", { TableName: page.name, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled } });
+  await page.refresh();
 }
 
-function restoreForm(page) {
-  const target = textInput({ id: "restore-name", required: true, value: `${page.name}-restored` });
+const enableForm = (page) => actionForm("enable-recovery", () => setRecovery(page, true),
+  h("p", null, "Point-in-time recovery is off. Once it is on, the table can be restored to any later time."),
+  h("div", null, submit("Enable recovery")));
+
+const disableForm = (page) => disableRow("disable-recovery", "recovery", "This discards the recovery window.", () => setRecovery(page, false));
+
+function restoreForm(page, defaultName, note) {
+  const target = textInput({ id: "restore-name", required: true, value: defaultName });
   const time = textInput({ id: "restore-time", placeholder: "empty for the latest time" });
   const restore = async () => {
     const name = target.value.trim();
     const when = time.value.trim() === "" ? { UseLatestRestorableTime: true } : { RestoreDateTime: parseTime(time.value.trim()) };
     await call("RestoreTableToPointInTime", { SourceTableName: page.name, TargetTableName: name, ...when });
     announce(`The table ${name} is being restored.`);
-    location.hash = `#tables/${name}`;
+    if (name === page.name) await page.refresh();
+    else location.hash = `#tables/${name}`;
   };
-  return actionForm("restore", restore,
-    h("p", null, "The items are restored into a new table. This table does not change."),
+  return actionForm("restore", restore, h("p", null, note),
     h("div", { class: "pair" }, field("Name of the new table", target), field("Time in UTC (YYYY-MM-DD hh:mm:ss)", time)),
     h("div", null, submit("Restore")));
 }

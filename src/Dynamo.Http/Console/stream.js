@@ -1,7 +1,7 @@
 // The Stream tab: follows all shards of a table's stream, and shows the newest records.
 import { $, h } from "./dom.js";
 import { call, callStreams, keysOf, streamViews, timeOf } from "./dynamodb.js";
-import { actionForm, button, card, errorLine, field, select, submit } from "./forms.js";
+import { actionForm, button, card, disableRow, errorLine, field, select, submit } from "./forms.js";
 import { formatItem, preview } from "./item-json.js";
 
 const POLL_MS = 500;
@@ -18,19 +18,24 @@ export function streamTab(page) {
     if (arn === shownArn) return;
     shownArn = arn;
     const hadFocus = content.contains(document.activeElement);
-    content.replaceChildren(arn ? follow(page, arn, element) : enableForm(page));
+    content.replaceChildren(...arn ? [follow(page, arn, element), disableForm(page)] : [enableForm(page)]);
     if (hadFocus) $("head-stream").focus();
   }
 
   return { element, update };
 }
 
+async function setStream(page, StreamSpecification) {
+  await call("UpdateTable", { TableName: page.name, StreamSpecification });
+  await page.refresh();
+}
+
+const disableForm = (page) => disableRow("disable-stream", "the stream", "Its consumers get no further changes.",
+  () => setStream(page, { StreamEnabled: false }));
+
 function enableForm(page) {
   const view = select({ id: "stream-view" }, Object.entries(streamViews));
-  const enable = async () => {
-    await call("UpdateTable", { TableName: page.name, StreamSpecification: { StreamEnabled: true, StreamViewType: view.value } });
-    await page.refresh();
-  };
+  const enable = () => setStream(page, { StreamEnabled: true, StreamViewType: view.value });
   return actionForm("enable-stream", enable, h("p", null, "This table has no stream."),
     h("div", { class: "key-form" }, field("Records contain", view, "medium"), submit("Enable the stream")));
 }

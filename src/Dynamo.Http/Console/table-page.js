@@ -4,7 +4,7 @@ import { call, indexesOf, keysOf, streamViews, timeOf, typeNames } from "./dynam
 import { bytes, count } from "./format.js";
 import { card, statusChip } from "./forms.js";
 import { itemsTab, statementTab } from "./queries.js";
-import { recoveryTab } from "./recovery.js";
+import { deletedTableCard, recoveryTab } from "./recovery.js";
 import { streamTab } from "./stream.js";
 
 const REFRESH_MS = 10000;
@@ -22,6 +22,7 @@ export class TablePage {
   recovery = null;
   isClosed = false;
   #tab = "";
+  #contentId = null;
   #opened = new Map();
   #dueAt = 0;
   #lastRefresh = 0;
@@ -74,11 +75,7 @@ export class TablePage {
       // The items can be browsed even if these fail, as they may during an upgrade.
       const [ttl, backups] = await Promise.all(["DescribeTimeToLive", "DescribeContinuousBackups"].map((operation) => call(operation, named).catch(() => null)));
       if (!isCurrent()) return;
-      // Another table has taken the name, so what the tabs show no longer applies.
-      if (this.table && this.table.TableId !== Table.TableId) {
-        this.#opened.clear();
-        this.#content.replaceChildren();
-      }
+      this.#showContentOf(Table.TableId);
       this.table = Table;
       this.ttl = ttl?.TimeToLiveDescription;
       this.recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
@@ -86,11 +83,28 @@ export class TablePage {
       show(this.#summary, Table.RestoreSummary?.RestoreInProgress && restoreBanner(Table.RestoreSummary), facts(this), indexes(Table));
       this.openTab(this.#tab);
     } catch (error) {
+      const isMissing = error.code === "ResourceNotFoundException";
+      const backups = isMissing && await call("ListBackups", { TableName: this.name, BackupType: "SYSTEM" }).catch(() => null);
       if (!isCurrent()) return;
       this.#dueAt = 0;
-      show(this.#summary, h("p", { class: "wrong", role: "alert" },
-        error.code === "ResourceNotFoundException" ? "There is no such table." : `The table cannot be read: ${error.message}`));
+      show(this.#summary, h("p", { class: "wrong", role: "alert" }, isMissing ? "There is no such table." : `The table cannot be read: ${error.message}`));
+      // Several deleted tables can have had the name. They are listed oldest first.
+      const backup = backups?.BackupSummaries?.at(-1);
+      if (!backup) return;
+      this.table = null;
+      this.#showContentOf(backup.BackupArn, deletedTableCard(this, backup));
+      this.openTab(this.#tab);
     }
+  }
+
+  // The tabs no longer apply once their table is deleted, or another has taken its name.
+  #showContentOf(id, ...content) {
+    if (id === this.#contentId) return;
+    const hadFocus = this.#content.contains(document.activeElement);
+    this.#contentId = id;
+    this.#opened.clear();
+    this.#content.replaceChildren(...content);
+    if (hadFocus) $("head-table").focus();
   }
 }
 

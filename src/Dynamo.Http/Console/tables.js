@@ -8,7 +8,7 @@ import { TablePage } from "./table-page.js";
 const FIRST_ROWS = 100;
 // A listing reads every table's statistics. The next waits this many times as long as the last one took.
 const REST_FACTOR = 10;
-const list = { tables: null, showsAll: false, isFetching: false, dueAt: 0 };
+const list = { tables: null, deleted: [], showsAll: false, isFetching: false, dueAt: 0 };
 let page = null;
 
 // path is the rest of #tables[/name[/tab]], or null if another view is shown.
@@ -41,7 +41,7 @@ async function fetchList() {
   list.isFetching = true;
   list.dueAt = Infinity;
   try {
-    list.tables = (await request("/admin/tables")).tables;
+    ({ tables: list.tables, deleted_tables: list.deleted = [] } = await request("/admin/tables"));
     drawList();
     // The user may have created or deleted a table meanwhile, which makes the next listing due at once.
     list.dueAt = Math.min(list.dueAt, performance.now() + REST_FACTOR * (performance.now() - startedAt));
@@ -57,13 +57,15 @@ async function fetchList() {
 function drawList() {
   if (!list.tables) return;
   const filter = $("table-filter").value.trim().toLowerCase();
-  const matches = list.tables.filter(({ name }) => name.toLowerCase().includes(filter));
+  const [matches, deleted] = [list.tables, list.deleted].map((all) => all.filter(({ name }) => name.toLowerCase().includes(filter)));
   const shown = list.showsAll ? matches : matches.slice(0, FIRST_ROWS);
   show($("tables"), matches.length === 0
     ? h("p", { class: "quiet" }, list.tables.length === 0 ? "There are no tables." : "No table has such a name.")
     : [table("tables", columns, shown, ({ name }) => ({ "data-key": name })),
       h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep."),
-      shown.length < matches.length && h("div", { class: "buttons" }, button("all-tables", `Show all ${count(matches.length)} tables`, showAll))]);
+      shown.length < matches.length && h("div", { class: "buttons" }, button("all-tables", `Show all ${count(matches.length)} tables`, showAll))],
+  deleted.length > 0 && h("p", { id: "deleted-tables", class: "quiet" }, "Deleted tables whose data is kept: ",
+    deleted.map(({ name }, i) => [i > 0 && ", ", h("a", { href: `#tables/${name}` }, name)])));
 }
 
 function showAll() {

@@ -230,6 +230,41 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         await Expect(page["head-table"]).ToHaveTextAsync("carts-restored");
         await Expect(page["head-items"]).ToHaveTextAsync("2 items");
         await Expect(page["items"]).ToContainTextAsync(Digits);
+
+        await page.Go(tables.Node.Url, "tables/carts/stream");
+        await Press(page, "Disable the stream");
+        await Press(page, "Yes, disable it now");
+        await Expect(page["enable-stream"]).ToBeVisibleAsync();
+        await OpenTab(page, "Restore or delete");
+        await page["disable-recovery"].DblClickAsync();
+        var (_, recovery) = await tables.Send(
+            $"{tables.Node.Url}/admin/dynamodb", "DescribeContinuousBackups", "{'TableName':'carts'}");
+        Assert.Contains("LatestRestorableDateTime", recovery);
+        await Press(page, "Yes, disable it now");
+        await Expect(page["table-facts"]).ToContainTextAsync("StreamoffRecovery windowoff");
+        Assert.Empty(page.Errors);
+    }
+
+    [BrowserFact]
+    public async Task A_table_that_was_deleted_with_recovery_is_listed_and_restored_under_its_name()
+    {
+        await tables.Create("users", "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'KEYS_ONLY'},");
+        await tables.Call(
+            "UpdateContinuousBackups", "users",
+            "'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':true}");
+        await tables.Put("users", "alice", "'n':{'N':'1'}");
+        await tables.Call("DeleteTable", "users");
+        var page = await Open();
+        await page.Go(tables.Node.Url, "tables");
+        await page["deleted-tables"].GetByRole(AriaRole.Link, new() { Name = "users" }).PressAsync("Enter");
+        await Expect(page["restore"]).ToContainTextAsync(new Regex("was deleted at .*UTC, and can be restored until"));
+        await Inspect(page, "table-deleted");
+
+        await Press(page, "Restore");
+
+        await Expect(page["head-table"]).ToBeFocusedAsync();
+        await Expect(page["items"]).ToContainTextAsync("alice");
+        await Expect(page["restore"]).ToHaveCountAsync(0);
         Assert.Empty(page.Errors);
     }
 
