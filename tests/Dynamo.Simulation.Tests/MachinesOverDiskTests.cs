@@ -127,6 +127,33 @@ public class MachinesOverDiskTests
         Assert.Equal(lease.Generation, row.Generation);
     }
 
+    // Each lease takes its batch off the redo log. Frequent ones make a replica of a large store fall behind.
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData(1_000, 10)]
+    public void A_busy_partition_renews_its_lease_only_if_the_block_is_lowered(int? leaseBlock, int expectedLeases)
+    {
+        var settings = NodeSettings.Standard with { LeaseBlock = leaseBlock ?? NodeSettings.Standard.LeaseBlock };
+        var replica = new Replica(Self, Partition, _disk, settings, 7);
+        var leases = 0;
+        for (var id = 1UL; id <= 5_000; id++)
+        {
+            _effects.Clear();
+            var put = new CoordinateWrite(
+                new RequestId(id), Partition, Cart, VersionVector.Empty, Operation.ValueOf(1), LastWriteWins: true,
+                default);
+            replica.OnMessage(Self, put, Now, _effects);
+            var write = Assert.Single(_effects.List.OfType<Effect.Write>());
+            leases += write.Changes.OfType<StoreChange.PutLease>().Count();
+            _disk.Enqueue(write.Id, write.Changes);
+            _disk.BeginSync();
+            _disk.EndSync(fails: false);
+            replica.OnWritten(write.Id, WriteResult.Durable, _effects);
+        }
+
+        Assert.Equal(expectedLeases, leases);
+    }
+
     [Fact]
     public void A_floor_above_the_surviving_lease_yields_a_valid_clock()
     {

@@ -47,8 +47,9 @@ public sealed record NodeSettings
     /// <summary>The limit on a record's total value size for client puts, in bytes; 32 MiB by default.</summary>
     public long MaxRecordBytes { get; init; } = 32L << 20;
 
-    /// <summary>Dot counters leased at once, 1..1,000,000; 1,000 by default.</summary>
-    public int LeaseBlock { get; init; } = 1_000;
+    /// <summary>Dot counters leased at once, 1..1,000,000; 1,000,000 by default.</summary>
+    /// <remarks>Unused counters cost nothing, whereas a renewal makes a whole batch bypass the redo log.</remarks>
+    public int LeaseBlock { get; init; } = 1_000_000;
 
     /// <summary>The maximum number of hints stored for one owner, 0..100,000,000; 1,000,000 by default.</summary>
     public long MaxHintsPerOwner { get; init; } = 1_000_000;
