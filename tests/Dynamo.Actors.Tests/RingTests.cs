@@ -83,7 +83,7 @@ public sealed class RingTests : NodeTestKit
     }
 
     [Fact]
-    public async Task Queued_property_changes_are_gossiped_and_stored_as_one_batch()
+    public async Task Queued_property_changes_are_gossiped_in_batches()
     {
         var ring = await StartRing(Wiring);
         using var allQueued = new ManualResetEventSlim();
@@ -96,10 +96,19 @@ public sealed class RingTests : NodeTestKit
         Assert.All(await Task.WhenAll(settings), static error => Assert.Equal("", error));
         Assert.NotEqual("", await rejected);
         Assert.All(Enumerable.Range(0, 100), i => Assert.Equal(changed, Wiring.View!.PropertiesOf($"tenant{i}")));
-        // Periodic gossip from before the batch has no properties.
-        var gossiped = (ToNodes)Probe(Wiring.Actors.Peers).FishForMessage(static m =>
-            m is ToNodes many && many.Messages.Any(static send => send.Message is GossipState { Properties.Count: > 0 }));
-        Assert.Equal([Node2, Node3], gossiped.Messages.Where(static send => send.Message is GossipState { Properties.Count: 100 }).Select(static send => send.To));
+
+        // The actor's one timer may have fired while the changes were being queued, which ends a batch.
+        HashSet<(NodeId To, string Bucket)> gossiped = [];
+        for (var batch = 0; batch < 2 && gossiped.Count < 200; batch++)
+        {
+            gossiped.UnionWith(EntriesOf(Probe(Wiring.Actors.Peers)
+                .FishForMessage<ToNodes>(sent => !gossiped.IsSupersetOf(EntriesOf(sent)))));
+        }
+
+        Assert.Equal([new(Node2, 100), new(Node3, 100)], gossiped.CountBy(static entry => entry.To));
+
+        static IEnumerable<(NodeId, string)> EntriesOf(ToNodes sent) => sent.Messages.SelectMany(static send =>
+            send.Message is GossipState state ? state.Properties.Keys.Select(bucket => (send.To, bucket)) : []);
     }
 
     private static async Task<string> Set(IActorRef ring, string bucket, BucketProperties properties)
