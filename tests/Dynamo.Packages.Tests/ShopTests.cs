@@ -83,8 +83,12 @@ public sealed class ShopTests(PackageFixture outside, ITestOutputHelper output)
     private static async Task Enter(WatchedPage shopper, NamespaceTestbed bed, int side)
     {
         await shopper.Page.GotoAsync($"http://{bed.Host(side)}:{Port}/");
+        await Assertions.Expect(shopper["cart"]).ToHaveAttributeAsync("data-items", "[]");
         await shopper["name"].FillAsync("the Smiths");
         await shopper.Page.GetByRole(AriaRole.Button, new() { Name = "Shop" }).ClickAsync();
+
+        // Until the session has the name, a click changes another cart, and a reload cancels the request.
+        await Assertions.Expect(shopper["cart"]).ToContainTextAsync("1 × honey");
     }
 
     private static async Task Add(WatchedPage shopper, string item, string shown)
