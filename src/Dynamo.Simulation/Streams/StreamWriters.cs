@@ -47,6 +47,17 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
     /// <summary>Lets the clients start no further task.</summary>
     public void Stop() => _remaining = 0;
 
+    /// <summary>Commits a transaction on all keys, after which no earlier write can take effect.</summary>
+    public void Settle(Action then)
+    {
+        var index = History.Writes.Count;
+        Write([.. All.Select(key => Accounts.Contains(key) ? new StreamAction(key, []) : Put(key))], () =>
+        {
+            if (History.Writes[index].Outcome == RegisterOutcome.Ok) then();
+            else Settle(then);
+        });
+    }
+
     // Clients work in bursts, so that their operations often overlap.
     private void Continue() => simulator.After(
         _random.Delay(_random.Chance(0.5) ? TimeSpan.FromMilliseconds(5) : simulator.Environment.Think * 4), () =>
@@ -188,7 +199,7 @@ internal sealed class StreamWriters(Simulator simulator, StreamTable table)
         action.Images switch { [] => ActionKind.Check, [.., 0] => ActionKind.Delete, _ => ActionKind.Put },
         action.Expected switch
         {
-            null => WriteCondition.None,
+            null => action.Images.IsEmpty ? WriteCondition.Exists : WriteCondition.None,
             0 => WriteCondition.Absent,
             _ => WriteCondition.Unchanged,
         },
