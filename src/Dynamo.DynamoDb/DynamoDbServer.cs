@@ -17,7 +17,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         _server = server;
         _dispatcher = new ApiDispatcher(service, options, secrets);
         _secrets = secrets;
-        _sweep = new(() => Task.Run(() => service.Sweeper.Run(_stopping.Token)));
+        _sweep = new(() => service.Sweeper.Run(_stopping.Token));
     }
 
     /// <summary>The endpoint for local clients, such as <c>http://127.0.0.1:8000</c>; "" without a port.</summary>

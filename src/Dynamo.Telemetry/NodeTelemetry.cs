@@ -50,8 +50,8 @@ public sealed class NodeTelemetry : IDisposable
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
         Tables = new TableDirectory(options.Time);
-        Invalidations = new CatalogInvalidations((to, message) => SendToPeer(to, message));
-        Clients = new ClientActivity(options.Time, (to, message) => SendToPeer(to, message));
+        TableMailbox = new TableMailbox(
+            options.Time, (ulong)Random.Shared.NextInt64(), (to, message) => SendToPeer(to, message));
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
         NodeMeter.Add(this);
     }
@@ -88,21 +88,14 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>The cluster's DynamoDB tables.</summary>
     internal TableDirectory Tables { get; }
 
-    /// <inheritdoc cref="CatalogInvalidations"/>
-    internal CatalogInvalidations Invalidations { get; }
-
-    /// <inheritdoc cref="ClientActivity"/>
-    internal ClientActivity Clients { get; }
+    /// <inheritdoc cref="Telemetry.TableMailbox"/>
+    internal TableMailbox TableMailbox { get; }
 
     /// <summary>The function that sends a message to another node, set by the runtime.</summary>
     internal Action<NodeId, Message> SendToPeer { get; set; } = static (_, _) => { };
 
     /// <summary>Handles a message about the DynamoDB tables without blocking, and ignores others.</summary>
-    internal void OnMessage(NodeId from, Message message)
-    {
-        if (message is ClientsActive notice) Clients.OnNotice(notice);
-        else Invalidations.OnMessage(from, message);
-    }
+    internal void OnMessage(NodeId from, Message message) => TableMailbox.OnMessage(from, message);
 
     /// <summary>Records an observation in the metrics and traces, and logs it if it concerns an operator.</summary>
     public void Observe(Observation observation)
@@ -124,7 +117,7 @@ public sealed class NodeTelemetry : IDisposable
         if (observation is Observation.RequestEnded ended)
         {
             NodeMeter.RecordRequest(this, ended);
-            Clients.OnRequestEnded(_view);
+            TableMailbox.Clients.OnRequestEnded(_view);
         }
 
         _traces.Observe(observation);

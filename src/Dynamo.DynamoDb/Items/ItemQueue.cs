@@ -29,7 +29,7 @@ internal sealed class ItemQueue(TimeProvider time)
         lock (_lock)
         {
             if (_busy.TryAdd(key, null)) return new ValueTask<Turn>(Turn.Granted);
-            turn = new TaskCompletionSource<TimeSpan?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            turn = new TaskCompletionSource<TimeSpan?>();
             var waiters = _busy[key] ??= new Waiters { TurnBeganAt = time.GetTimestamp() };
             waiters.Queue.Enqueue((turn, write));
         }
@@ -81,6 +81,9 @@ internal sealed class ItemQueue(TimeProvider time)
     private async Task<Turn> Wait(TaskCompletionSource<TimeSpan?> turn, TimeSpan timeout)
     {
         await ((Task)turn.Task).WaitAsync(timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // Turns are passed on under the lock.
+        await TableRuntime.Yield();
 
         // A turn that arrives together with the timeout is taken, because nothing else would pass it on.
         if (turn.TrySetCanceled()) return Turn.TimedOut;

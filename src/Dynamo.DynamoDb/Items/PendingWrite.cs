@@ -49,6 +49,5 @@ internal sealed class PendingWrite(ApiCall call, ItemWrite write, bool needsOldI
     }
 
     /// <summary>Calls <see cref="Report"/> on another thread, so that the response delays no other write.</summary>
-    public void ReportInBackground() =>
-        ThreadPool.UnsafeQueueUserWorkItem(static pending => pending.Report(), this, preferLocal: false);
+    public void ReportInBackground() => TableRuntime.Current.Post(Report);
 }

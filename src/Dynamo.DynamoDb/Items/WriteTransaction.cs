@@ -132,7 +132,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     {
         var limit = attempt * (1 << Math.Min(retries, MaxBackoffDoublings));
         var maxLimit = call.Service.RequestTimeout * MaxBackoffShare;
-        return (limit < maxLimit ? limit : maxLimit) * Random.Shared.NextDouble();
+        return (limit < maxLimit ? limit : maxLimit) * TableRuntime.NextDouble();
     }
 
     private abstract record Attempt

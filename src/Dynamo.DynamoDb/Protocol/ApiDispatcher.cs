@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using System.Security.Cryptography;
 using System.Text.Json;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -15,12 +14,9 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 {
     public const int MaxBodyBytes = 16 << 20;
 
-    private static readonly string LevelRequirement = $"The DynamoDB API needs protocol level {TransactionLimits.Level}"
-        + ", and cannot be used until every member runs version 0.5.0 or later";
-
     private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
     private readonly Authenticator _authenticator = new(secrets, options);
-    private readonly string _requestIdPrefix = RandomNumberGenerator.GetHexString(16);
+    private readonly string _requestIdPrefix = $"{TableRuntime.NextUInt64():X16}";
     private readonly IsolationCheck _isolation = new(TableType.Properties.NVal);
     private readonly long _startedAt = service.Time.GetTimestamp();
     private volatile bool _isStopping;
@@ -50,7 +46,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     {
         _isStopping = true;
         while (Volatile.Read(ref _inFlight) > 0 && !limit.IsCancellationRequested)
-            await Task.Delay(DrainPollInterval, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(DrainPollInterval, TimeProvider.System, CancellationToken.None).ConfigureAwait(false);
     }
 
     private async Task CheckHealth(HttpContext http)
@@ -65,7 +61,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 
         var reason = _isStopping ? StoppingMessage
             : (await HealthEndpoints.CheckReady(service.Node).ConfigureAwait(false))?.Message
-                ?? WhyUnavailable() ?? WhyIsolated();
+                ?? service.WhyUnavailable() ?? WhyIsolated();
         await HttpResponses.Text(http, reason is null ? 200 : 503, reason ?? $"healthy: {service.Node.Self}")
             .ConfigureAwait(false);
     }
@@ -97,10 +93,9 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             if (operation is null) throw ApiOperation.Unknown(target);
             var authorization = grant is not null ? new Authorization(grant, operation)
                 : keys is not null ? new Authorization(keys, operation) : null;
-            if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization };
-            await operation.Run(new ApiCall(service, request, response.Json)).ConfigureAwait(false);
+            await service.Run(operation, request, response.Json).ConfigureAwait(false);
             bytes = operation.HasOutput ? response.Complete() : default;
         }
 #pragma warning disable CA1031 // Every failure must reach the client as an error of the protocol.
@@ -135,12 +130,6 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         if (inFlight > options.MaxConcurrentRequests)
             throw ApiException.Throttling($"The node is serving {options.MaxConcurrentRequests} requests, its limit.");
         if (service.Node.Refusal() is { } overloaded) throw ApiException.From(overloaded);
-    }
-
-    private string? WhyUnavailable()
-    {
-        if (service.Node.View()?.Rings is not { } rings) return $"{service.Node.Self} is not running.";
-        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, LevelRequirement))?.Message;
     }
 
     private string? WhyIsolated()

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Dynamo.Telemetry;
 using Microsoft.Extensions.Logging;
 
@@ -6,6 +7,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>The state that a node's DynamoDB calls and background work share. It is thread-safe.</summary>
 internal sealed class DynamoDbService
 {
+    private static readonly string LevelRequirement = $"The DynamoDB API needs protocol level {TransactionLimits.Level}"
+        + ", and cannot be used until every member runs version 0.5.0 or later";
+
     private readonly ILogger _log;
 
     public DynamoDbService(INodePort node, TimeProvider time, ILogger log, TimeSpan requestTimeout)
@@ -37,6 +41,19 @@ internal sealed class DynamoDbService
     public ItemStore Items { get; }
 
     public Sweeper Sweeper { get; }
+
+    /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
+    public Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response) =>
+        WhyUnavailable() is { } reason
+            ? throw ApiException.Unavailable(reason)
+            : operation.Run(new ApiCall(this, request, response));
+
+    /// <summary>Returns the reason why the node cannot serve calls, or null if it can.</summary>
+    public string? WhyUnavailable()
+    {
+        if (Node.View()?.Rings is not { } rings) return $"{Node.Self} is not running.";
+        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, LevelRequirement))?.Message;
+    }
 
     private void Warn(string message) => HttpLog.Write(
         _log, new NodeEvent(EventLevel.Warning, EventNames.SweepFailed, "dynamo.http", message, ("node", Node.Self)));

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>The sweep's access to consistent keys. Failures throw <see cref="ApiException"/>.</summary>
@@ -14,8 +16,8 @@ internal sealed class SweepStore(INodePort node)
     /// <summary>The decoder of items, which by default reports nothing.</summary>
     public CorruptItems CorruptItems { get; init; } = new(TimeProvider.System, static _ => { });
 
-    /// <summary>Whether clients are using the cluster. A port without telemetry counts as busy.</summary>
-    public bool AreClientsActive => node.Telemetry()?.Clients.IsBusy ?? true;
+    /// <summary>Whether clients are using the cluster. A port without a mailbox counts as busy.</summary>
+    public bool AreClientsActive => node.TableMailbox()?.Clients.IsBusy ?? true;
 
     public static Key StateKey(string tableId) => Key.OfSorted(TableType.Name, Bucket, States, tableId);
 
@@ -84,15 +86,37 @@ internal sealed class SweepStore(INodePort node)
     }
 
     /// <summary>Changes each of some items, a limited number at a time.</summary>
-    public static Task ForEach<T>(IEnumerable<T> items, Func<T, Task> change, CancellationToken cancel) =>
-        Parallel.ForEachAsync(
-            items, new ParallelOptions { MaxDegreeOfParallelism = ParallelWrites, CancellationToken = cancel },
-            (item, _) => new ValueTask(change(item)));
+    /// <remarks>After a failure it starts no further change, and waits for those in flight.</remarks>
+    public static async Task ForEach<T>(IEnumerable<T> items, Func<T, Task> change, CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        var left = new ConcurrentQueue<T>(items);
+        var workers = Enumerable.Range(0, Math.Min(ParallelWrites, left.Count)).Select(_ => Work());
+        await Task.WhenAll(workers).ConfigureAwait(false);
+
+        async Task Work()
+        {
+            await TableRuntime.Yield();
+            try
+            {
+                while (left.TryDequeue(out var item))
+                {
+                    cancel.ThrowIfCancellationRequested();
+                    await change(item).ConfigureAwait(false);
+                }
+            }
+            catch
+            {
+                left.Clear();
+                throw;
+            }
+        }
+    }
 
     /// <summary>Executes a request that does not count as a client's.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {
-        node.Telemetry()?.Clients.OnSweepRequest();
+        node.TableMailbox()?.Clients.OnSweepRequest();
         return node.Execute(request);
     }
 }

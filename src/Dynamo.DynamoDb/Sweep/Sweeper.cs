@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Threading.Channels;
 
 namespace Dynamo.DynamoDb;
 
@@ -29,11 +28,11 @@ internal sealed class Sweeper
     private readonly Action<string> _warn;
     private readonly SweepStore _store;
     private readonly long _startedAt;
-    private readonly Channel<bool> _wakes = Channel.CreateBounded<bool>(1);
     private readonly ConcurrentDictionary<(SweepTask Task, string TableId), Job> _jobs = [];
 
     // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
-    private readonly SemaphoreSlim[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2)];
+    private readonly TaskSlots[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2)];
+    private volatile TaskCompletionSource _woken = new();
     private IReadOnlyList<TableDefinition> _archive = [];
     private TimeSpan _nextPurgePoll, _nextArchivePoll;
 
@@ -61,13 +60,13 @@ internal sealed class Sweeper
     private TimeSpan Uptime => _time.GetElapsedTime(_startedAt);
 
     /// <summary>Makes the next poll start at once, because a table's definition has changed.</summary>
-    public void Wake() => _wakes.Writer.TryWrite(true);
+    public void Wake() => _woken.TrySetResult();
 
     /// <summary>Runs until it is canceled. It throws nothing.</summary>
     public async Task Run(CancellationToken cancel)
     {
         // The nodes of a cluster often start together, and would otherwise compete for every claim.
-        var delay = PollEvery * Random.Shared.NextDouble();
+        var delay = PollEvery * TableRuntime.NextDouble();
         var poll = new Job("Reading the tables for background work");
         while (await Wait(delay, cancel).ConfigureAwait(false))
         {
@@ -91,13 +90,15 @@ internal sealed class Sweeper
     // Returns false if the sweep is stopping.
     private async Task<bool> Wait(TimeSpan delay, CancellationToken cancel)
     {
-        using var timeout = new CancellationTokenSource(delay, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancel);
-        Task woken = _wakes.Reader.ReadAsync(either.Token).AsTask();
-        await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (woken.IsCompletedSuccessfully)
+        await _woken.Task.WaitAsync(delay, _time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await TableRuntime.Yield();
+        if (_woken.Task.IsCompleted)
+        {
+            _woken = new TaskCompletionSource();
             foreach (var (key, job) in _jobs)
                 if (key.Task != SweepTask.History) job.NotBefore = TimeSpan.Zero;
+        }
+
         return !cancel.IsCancellationRequested;
     }
 
@@ -134,7 +135,7 @@ internal sealed class Sweeper
         ForgetJobs(due.Select(static table => table.Id), isPurge: true);
 
         // In the same order, the nodes would compete for every claim.
-        Random.Shared.Shuffle(due);
+        due = [.. due.OrderBy(static _ => TableRuntime.NextUInt64())];
         var purge = new TablePurge(_store, _catalog, _time);
         foreach (var table in due) Start(SweepTask.Purge, table.Id, table.Id, _ => purge.Run(table, cancel), cancel);
     }
@@ -178,7 +179,7 @@ internal sealed class Sweeper
         {
             await new HistoryMaintenance(_service, _store).Run(table, cancel).ConfigureAwait(false);
             var interval = !table.KeepsItems && table.History?.Streams is [_, ..] ? ArchiveCheckEvery : CheckpointEvery;
-            job.NotBefore = Uptime + (interval * _service.Node.Ring.Nodes.Length * (0.5 + Random.Shared.NextDouble()));
+            job.NotBefore = Uptime + (interval * _service.Node.Ring.Nodes.Length * (0.5 + TableRuntime.NextDouble()));
             job.Subject = uses;
         }, cancel);
     }
@@ -202,19 +203,7 @@ internal sealed class Sweeper
             _ => $"Purging the deleted table with the id {name}",
         }));
         if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
-        var slots = _slots[(int)task];
-        job.Running = Try(job, async () =>
-        {
-            await slots.WaitAsync(cancel).ConfigureAwait(false);
-            try
-            {
-                await work(job).ConfigureAwait(false);
-            }
-            finally
-            {
-                slots.Release();
-            }
-        }, cancel);
+        job.Running = Try(job, () => _slots[(int)task].Run(() => work(job), cancel), cancel);
     }
 
     // A failed task is tried again after the next poll. An unavailable cluster is logged only if it stays so.

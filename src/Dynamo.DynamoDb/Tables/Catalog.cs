@@ -27,7 +27,7 @@ internal sealed partial class Catalog
     {
         _node = node;
         _clock = clock;
-        _cache = new CatalogCache(clock, Read, name => node.Telemetry()?.Invalidations.StampOf(name) ?? 0);
+        _cache = new CatalogCache(clock, Read, name => node.TableMailbox()?.StampOf(name) ?? 0);
     }
 
     private bool HasType => _node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true };
@@ -127,10 +127,11 @@ internal sealed partial class Catalog
     /// <summary>Waits until no node's cache has a definition older than the last one written or read here.</summary>
     /// <remarks>It takes one round trip if every node responds, and otherwise <see cref="SettleTime"/>.</remarks>
     /// <param name="name">The table's name, or "" for all tables.</param>
-    public Task Settle(string name = "")
+    public async Task Settle(string name = "")
     {
         var expiry = Task.Delay(SettleTime, _clock);
-        return _node.Telemetry()?.Invalidations.Invalidate(name, _node.View(), expiry) ?? expiry;
+        await (_node.TableMailbox()?.Invalidate(name, _node.View(), expiry) ?? expiry).ConfigureAwait(false);
+        await TableRuntime.Yield();
     }
 
     public static ApiException TableNotFound(string name) =>

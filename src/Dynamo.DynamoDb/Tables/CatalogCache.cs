@@ -82,7 +82,8 @@ internal sealed class CatalogCache(
     {
         if (_pending.TryGetValue(name, out var pending) && !pending.Response.IsCompleted
             && IsUsable(pending.ReadAt, now)
-            && await pending.Response.ConfigureAwait(false) is { IsServing: true } table) return table;
+            && await TableRuntime.Join(pending.Response).ConfigureAwait(false) is { IsServing: true } table)
+            return table;
         return await Reload(name).ConfigureAwait(false);
     }
 

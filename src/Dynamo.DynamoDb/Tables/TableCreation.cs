@@ -29,7 +29,7 @@ internal static class TableCreation
         if (schema.Names.Count > definitions.Length)
             throw ApiException.Validation("Invalid KeySchema: Some index key attribute have no definition");
         var (partition, sort) = schema.Resolve(definitions, maxPerKey: 1);
-        var table = new TableDefinition(name, Guid.NewGuid().ToString(), partition[0], sort.IsEmpty ? null : sort[0])
+        var table = new TableDefinition(name, TableRuntime.NewId(), partition[0], sort.IsEmpty ? null : sort[0])
         {
             IsDeletionProtected = isProtected,
             Settings = new TableSettings().Apply(settings),
