@@ -64,9 +64,20 @@ internal static class CopySource
     /// <summary>Returns the job that copies a held source as it was at a time.</summary>
     public static async Task<CopyJob> At(ApiCall call, TableDefinition source, string jobId, DateTimeOffset time)
     {
-        var checkpoint = await call.Service.Histories.LogOf(source).CheckpointsUntil(time)
-            .FirstOrDefaultAsync(found => found.Epoch == source.History!.Epoch).ConfigureAwait(false);
-        return JobOf(source, jobId, time, checkpoint ?? throw Changed(source)) with { ReadsOn = true };
+        if (time >= source.Archived?.CreatedAt)
+            return await Latest(call, source, jobId).ConfigureAwait(false) with { RestoredTo = time };
+
+        // A reported time stands for a checkpoint in the second up to it. One with a later date can have earlier ends.
+        Checkpoint? start = null;
+        await foreach (var found in call.Service.Histories.LogOf(source).CheckpointsUntil(time).ConfigureAwait(false))
+        {
+            if (start is not null && found.Time <= time - RecoveryWindow.Resolution) break;
+            if (found.Epoch != source.History!.Epoch) continue;
+            start = start is null ? found
+                : start with { After = [.. start.After.Zip(found.After, static (a, b) => a.Page > b.Page ? a : b)] };
+        }
+
+        return JobOf(source, jobId, time, start ?? throw Changed(source)) with { ReadsOn = true };
     }
 
     private static CopyJob JobOf(TableDefinition source, string id, DateTimeOffset time, Checkpoint from) =>

@@ -17,9 +17,11 @@ internal sealed class LogUndo(
 {
     private const int MaxWindowPages = 32, MaxBufferedItems = 1024, MaxBufferedBytes = 4 << 20;
 
+    private readonly long _until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+
     private Checkpoint From => job.From!;
 
-    /// <summary>Returns the first page to undo in each shard.</summary>
+    /// <summary>Returns the page of each shard from which every change is undone.</summary>
     /// <remarks>
     /// It must end before the scan, which has to see every change that is kept, whatever the clocks say.
     /// </remarks>
@@ -27,17 +29,11 @@ internal sealed class LogUndo(
     {
         long[] cuts = [.. From.After.Select(static end => end.Page)];
         if (!job.ReadsOn) return cuts;
-        var ends = await Drain().ConfigureAwait(false);
-        var until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        for (var shard = 0; shard < cuts.Length; shard++)
-            await foreach (var (number, page) in Read(shard, cuts[shard], ends[shard].Page).ConfigureAwait(false))
-            {
-                // A page without a trusted time is kept only if a later one is.
-                if (page.Time > until) break;
-                if (page.Time != 0) cuts[shard] = number + 1;
-            }
 
-        return cuts;
+        // Its drain began after the time, so it has published every earlier write, however long an outage has lasted.
+        var later = await log.FirstCheckpointFrom(job.RestoredTo + log.Timeout).ConfigureAwait(false);
+        var ends = later?.After ?? await Drain().ConfigureAwait(false);
+        return [.. cuts.Zip(ends, static (kept, end) => Math.Max(kept, end.Page))];
     }
 
     /// <summary>Passes on the values to write, of which a later one for a key replaces an earlier one.</summary>
@@ -52,6 +48,7 @@ internal sealed class LogUndo(
         foreach (var shard in shards)
             await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
         foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard].Page).ConfigureAwait(false);
+        foreach (var shard in shards) await SelectLate(cut, shard, cuts[shard]).ConfigureAwait(false);
         cut.Close();
         foreach (var shard in shards) await Undo(cut, shard, ends[shard].Page, write).ConfigureAwait(false);
     }
@@ -65,6 +62,17 @@ internal sealed class LogUndo(
             foreach (var entry in page.Entries) cut.Observe(shard, number, entry);
     }
 
+    // This is a second pass, so that only the keys of transactions need to be remembered.
+    private async Task SelectLate(RestoreCut cut, int shard, long end)
+    {
+        await foreach (var (number, page) in Read(shard, From.After[shard].Page, end).ConfigureAwait(false))
+            foreach (var entry in page.Entries)
+                if (IsLate(shard, number, page, entry)) cut.SelectDependents(entry);
+    }
+
+    private bool IsLate(int shard, long number, LogPage page, LogEntry entry) =>
+        number >= From.After[shard].Page && RestoreCut.IsDatedAfter(page, entry, _until);
+
     // Read backwards, a key's first undone change is written last, so no set of the keys seen so far is needed.
     private async Task Undo(RestoreCut cut, int shard, long end, Func<IEnumerable<(Key, Value?)>, Task> write)
     {
@@ -76,7 +84,8 @@ internal sealed class LogUndo(
             foreach (var (number, page) in Enumerable.Reverse(window))
                 foreach (var entry in page.Entries.Reverse())
                 {
-                    if (!entry.Change.HasImages || !cut.IsUndone(shard, number, entry)) continue;
+                    if (!entry.Change.HasImages) continue;
+                    if (!cut.IsUndone(shard, number, entry) && !IsLate(shard, number, page, entry)) continue;
                     buffer[entry.KeyIn(source.Bucket)] = entry.Change.Old;
                     bytes += entry.Change.Bytes;
                 }

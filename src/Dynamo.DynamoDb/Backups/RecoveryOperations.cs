@@ -5,9 +5,6 @@ internal static class RecoveryOperations
 {
     private const int MaxDays = 35;
 
-    // A client's clock may be a little ahead, and restoring the present includes no later write.
-    private static readonly TimeSpan AllowedSkew = TimeSpan.FromSeconds(1);
-
     public static async Task UpdateContinuousBackups(ApiCall call)
     {
         var name = call.Request.TableName();
@@ -28,7 +25,7 @@ internal static class RecoveryOperations
         }
 
         call.Sweeper.Wake();
-        await WriteDescription(call, table, takesCheckpoint: true).ConfigureAwait(false);
+        await WriteDescription(call, table).ConfigureAwait(false);
     }
 
     public static async Task DescribeContinuousBackups(ApiCall call)
@@ -36,7 +33,7 @@ internal static class RecoveryOperations
         var name = call.Request.TableName();
         var table = await call.Catalog.Read(name).ConfigureAwait(false) ?? throw BackupOperations.TableNotFound(name);
         table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
-        await WriteDescription(call, table, takesCheckpoint: false).ConfigureAwait(false);
+        await WriteDescription(call, table).ConfigureAwait(false);
     }
 
     public static async Task RestoreTableFromBackup(ApiCall call)
@@ -97,11 +94,9 @@ internal static class RecoveryOperations
         foreach (var listed in tables.Where(static table => table.History?.RecoveryDays > 0))
         {
             var table = await call.Service.Histories.Renew(listed).ConfigureAwait(false);
-            var (earliest, latest) = await ReadWindow(call, table).ConfigureAwait(false);
-            if (time >= earliest && time <= latest + (table.Archived is null ? AllowedSkew : default)) return table;
-            windows.Add(earliest <= latest
-                ? $"from {earliest.Value.UtcDateTime:O} to {latest.UtcDateTime:O}"
-                : "at no time yet");
+            var window = await RecoveryWindow.Read(call.Service.Histories.LogOf(table), table).ConfigureAwait(false);
+            if (window?.Contains(time) == true) return table;
+            windows.Add(window?.ToString() ?? "at no time yet");
         }
 
         throw windows.Count == 0 ? NotEnabled(tables[0].Name) : new ApiException(
@@ -110,34 +105,22 @@ internal static class RecoveryOperations
             + $"but the table can be restored {string.Join(", and ", windows)}.");
     }
 
-    // The drain makes a restore to the latest time include every write that was acknowledged before this call.
-    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> ReadWindow(
-        ApiCall call, TableDefinition table)
-    {
-        var now = TableLog.TimeOf(await call.Service.Histories.LogOf(table).Drain().ConfigureAwait(false));
-        var earliest = await call.Service.Histories.EarliestRestorable(table, now).ConfigureAwait(false);
-        return (earliest, table.Archived?.CreatedAt ?? now);
-    }
-
     // The setting is reported even if the times are unknown: Terraform would otherwise replace the table.
-    private static async Task<(DateTimeOffset? Earliest, DateTimeOffset Latest)> TryReadWindow(
-        ApiCall call, TableDefinition table, bool takesCheckpoint)
+    private static async Task<RecoveryWindow?> TryExtendWindow(ApiCall call, TableDefinition table)
     {
+        if (table.History is not { RecoveryDays: > 0, CompleteAt: not null }) return null;
         try
         {
-            if (table.History is not { RecoveryDays: > 0, CompleteAt: not null }) return default;
-            var log = call.Service.Histories.LogOf(table);
-            if (takesCheckpoint)
-                await log.Store(await log.TakeCheckpoint().ConfigureAwait(false)).ConfigureAwait(false);
-            return await ReadWindow(call, table).ConfigureAwait(false);
+            return await RecoveryWindow.Extend(call.Service.Histories.LogOf(table), table, call.Time)
+                .ConfigureAwait(false);
         }
         catch (ApiException)
         {
-            return default;
+            return null;
         }
     }
 
-    private static async Task WriteDescription(ApiCall call, TableDefinition table, bool takesCheckpoint)
+    private static async Task WriteDescription(ApiCall call, TableDefinition table)
     {
         var (json, days) = (call.Response, table.History?.RecoveryDays ?? 0);
         json.WriteStartObject("ContinuousBackupsDescription");
@@ -145,10 +128,10 @@ internal static class RecoveryOperations
         json.WriteStartObject("PointInTimeRecoveryDescription");
         json.WriteString("PointInTimeRecoveryStatus", days > 0 ? "ENABLED" : "DISABLED");
         if (days > 0) json.WriteNumber("RecoveryPeriodInDays", days);
-        if (await TryReadWindow(call, table, takesCheckpoint).ConfigureAwait(false) is ({ } earliest, var latest))
+        if (await TryExtendWindow(call, table).ConfigureAwait(false) is var (earliest, latest))
         {
             json.WriteTime("EarliestRestorableDateTime", earliest);
-            json.WriteTime("LatestRestorableDateTime", latest > earliest ? latest : earliest);
+            json.WriteTime("LatestRestorableDateTime", latest);
         }
 
         json.WriteEndObject();

@@ -127,13 +127,6 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;
     }
-
-    /// <summary>Returns the earliest time to which a table can be restored, or null if there is none yet.</summary>
-    public async Task<DateTimeOffset?> EarliestRestorable(TableDefinition table, DateTimeOffset now) =>
-        table.History is { RecoveryDays: > 0 and var days, CompleteAt: { } completeAt }
-        && await LogOf(table).FirstCheckpoint().ConfigureAwait(false) is { } first
-            ? new[] { first.Time, completeAt, now.AddDays(-days) }.Max()
-            : null;
 }
 
 /// <summary>The bytes that the logs and backups of the tables with one name take on each replica.</summary>

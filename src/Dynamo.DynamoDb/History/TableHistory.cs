@@ -113,7 +113,7 @@ internal sealed record CopyJob(string Id, string SourceName, string SourceId, Da
     /// <summary>The checkpoint from which later changes are undone, or null if the source cannot change.</summary>
     public Checkpoint? From { get; init; }
 
-    /// <summary>Whether the pages after the checkpoint are kept as far as <see cref="RestoredTo"/>.</summary>
+    /// <summary>Whether the changes after the checkpoint are kept as far as <see cref="RestoredTo"/>.</summary>
     public bool ReadsOn { get; init; }
 
     /// <summary>Whether an attempt has begun to write to the bucket, so that the next one needs another.</summary>

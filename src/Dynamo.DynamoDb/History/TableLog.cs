@@ -47,15 +47,22 @@ internal sealed class TableLog(SweepStore store, TableDefinition table, LogId lo
     {
         var before = await ReadExtent().ConfigureAwait(false);
         var after = await Drain().ConfigureAwait(false);
+
+        // A restore relies on this bound, which the request's timeout does not ensure if the process was paused.
+        if (TimeOf(after) - TimeOf(before) >= Timeout)
+            throw ApiException.Unavailable("The table's changes were not published in time. Retry the request.");
         return new Checkpoint(log, table.History!.Epoch, TimeOf(after), before.Ends, after.Ends);
     }
 
-    public Task Store(Checkpoint checkpoint) =>
-        store.CompareAndSet(KeyAt(checkpoint.Time), default, new Value { Body = TableCodec.Serialize(checkpoint) });
+    /// <summary>Stores a checkpoint, or returns false if another has the same time.</summary>
+    public async Task<bool> Store(Checkpoint checkpoint) => await store
+        .CompareAndSet(KeyAt(checkpoint.Time), default, new Value { Body = TableCodec.Serialize(checkpoint) })
+        .ConfigureAwait(false) is not null;
 
-    /// <summary>Returns the oldest checkpoint, or null.</summary>
-    public async Task<Checkpoint?> FirstCheckpoint() =>
-        await Checkpoints(SortRange.All, 1).Select(Decode).FirstOrDefaultAsync().ConfigureAwait(false);
+    /// <summary>Returns the first checkpoint of the table's epoch that is no earlier than a time, or null.</summary>
+    public ValueTask<Checkpoint?> FirstCheckpointFrom(DateTimeOffset time) =>
+        Checkpoints(new SortRange(KeyAt(time).SortKey.ToArray(), null), 1).Select(Decode)
+            .FirstOrDefaultAsync(found => found.Epoch == table.History!.Epoch);
 
     /// <summary>Returns the checkpoints up to a time, latest first.</summary>
     public IAsyncEnumerable<Checkpoint> CheckpointsUntil(DateTimeOffset time) =>

@@ -29,6 +29,9 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
     /// <summary>The request's top-level object.</summary>
     public RequestReader Request => request;
 
+    /// <summary>The header <c>amz-sdk-invocation-id</c>, which is the same in an SDK's retries, or null.</summary>
+    public string? InvocationId { get; init; }
+
     /// <summary>The response, positioned inside its top-level object. It is not thread-safe.</summary>
     public Utf8JsonWriter Response => response;
 

@@ -1,10 +1,9 @@
-using System.Text.Json;
 using Dynamo.Core;
 
 namespace Dynamo.DynamoDb.Tests;
 
 /// <summary>Backups and point-in-time restores, with writes and faults at chosen moments.</summary>
-public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
+public sealed class RestoreTests(SweptNode node) : RecoveryTest(node)
 {
     [Fact]
     public async Task A_restore_undoes_overwrites_deletes_and_inserts()
@@ -232,43 +231,4 @@ public sealed class RestoreTests(SweptNode node) : HistoryTest(node)
 
         Assert.Equal(0, await LogBytes(table));
     }
-
-    private async Task<string> RecoverableTable()
-    {
-        var (table, _) = await Client.CreateTable();
-        await SetRecovery(table, "true");
-        await Client.Put(table, "a", "1");
-        await Client.Put(table, "b", "1");
-        return table;
-    }
-
-    private async Task<JsonElement> SetRecovery(string table, string members) => (await Client.Call(
-        "UpdateContinuousBackups",
-        $"'TableName':'{table}','PointInTimeRecoverySpecification':{{'PointInTimeRecoveryEnabled':{members}}}"))
-        .At("ContinuousBackupsDescription.PointInTimeRecoveryDescription")!.Value;
-
-    // Times are rounded up to a millisecond, so the next write must wait for a later one.
-    private async Task<string> LatestTime(string table)
-    {
-        async Task<string> Read() => (await Client.Call("DescribeContinuousBackups", $"'TableName':'{table}'"))
-            .Text("ContinuousBackupsDescription.PointInTimeRecoveryDescription.LatestRestorableDateTime");
-        var time = await Read();
-        await Eventually("the time has passed", async () => await Read() != time);
-        return time;
-    }
-
-    private async Task<string> Restore(string table, string when)
-    {
-        var target = TestCluster.NewTableName();
-        await Client.Call(
-            "RestoreTableToPointInTime", $"'SourceTableName':'{table}','TargetTableName':'{target}',{when}");
-        return target;
-    }
-
-    private async Task<string> Backup(string table) =>
-        (await Client.Call("CreateBackup", $"'TableName':'{table}','BackupName':'nightly'"))
-            .Text("BackupDetails.BackupArn");
-
-    private async Task<JsonElement> DescribeBackup(string arn) =>
-        (await Client.Call("DescribeBackup", $"'BackupArn':'{arn}'")).GetProperty("BackupDescription");
 }

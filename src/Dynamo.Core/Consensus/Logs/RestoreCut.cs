@@ -24,6 +24,14 @@ internal sealed class RestoreCut(ImmutableArray<long> cut)
         Closed,
     }
 
+    /// <summary>Returns whether a change is dated after a time, in microseconds since the Unix epoch.</summary>
+    /// <remarks>
+    /// A change has its own time, or its page's trusted time if that is earlier. One without images has no date: it
+    /// gets its time when its intent is applied, which can be long after the commit.
+    /// </remarks>
+    public static bool IsDatedAfter(LogPage page, LogEntry entry, long time) =>
+        entry.Change.HasImages && entry.Change.Time > time && (page.Time == 0 || page.Time > time);
+
     /// <summary>Notes an entry between the checkpoint's earlier ends and the log's end after a drain.</summary>
     /// <remarks>Each shard's pages must arrive in order, and those before the cut ahead of any after it.</remarks>
     public void Observe(int shard, long page, LogEntry entry)
@@ -44,6 +52,17 @@ internal sealed class RestoreCut(ImmutableArray<long> cut)
         if (!_keptAttempts.TryGetValue(attempt, out var changes)) _keptAttempts.Add(attempt, changes = []);
         key.Kept.Push((version, attempt));
         changes.Add((key, version));
+    }
+
+    /// <summary>Selects the transactions that depend on an entry before the cut, which the caller undoes.</summary>
+    /// <remarks>Every entry before the cut must have been observed.</remarks>
+    public void SelectDependents(LogEntry entry)
+    {
+        Invariant.Holds(_state != State.Closed, "A closed cut selects no more entries.");
+        _state = State.AfterCut;
+        if (!_keys.TryGetValue(NameOf(entry), out var key) || entry.Change.Version >= key.UndoneFrom) return;
+        key.UndoneFrom = entry.Change.Version;
+        _selected.Push((key, entry.Change.Version));
     }
 
     /// <summary>Completes the selection, once every entry has been observed.</summary>
