@@ -91,6 +91,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
                 group.Proposer.OnBallotRequest(from, request);
                 break;
+            case TransactionHeartbeat heartbeat:
+                _node.Stalled.OnHeartbeat(heartbeat);
+                break;
             case RangeCheck check:
                 RangeRead.OnCheck(_node, _groups.Find(check.Partition), from, check);
                 break;

@@ -91,6 +91,10 @@ internal sealed class ConsensusNode
     /// <summary>The number of queued rounds that no client waits for.</summary>
     public int BackgroundRounds { get; set; }
 
+    /// <summary>The time that a majority took to grant this node's latest prepare or accept, in any group.</summary>
+    /// <remarks>Groups share their disks, and a transaction has no time for each to learn that they are slow.</remarks>
+    public TimeSpan LastPhaseTime { get; set; }
+
     public bool MayStartBackgroundRound => BackgroundRounds < MaxBackgroundRounds;
 
     public Voter Voter => new(Self, View.VoterId);

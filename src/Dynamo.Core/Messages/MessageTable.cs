@@ -40,6 +40,7 @@ internal static class MessageTable
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
         PublishChanges => new(Tag.PublishChanges, LogId.Level, To.Coordinator, Request),
         BallotRequest => new(Tag.BallotRequest, BallotRequest.Level, To.Consensus, Request),
+        TransactionHeartbeat => new(Tag.TransactionHeartbeat, TransactionHeartbeat.Level, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
         VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),
         RangeCheck => new(Tag.RangeCheck, 7, To.Consensus, Request),

@@ -80,6 +80,7 @@ internal enum MessageTag : byte
     GroupSurvey = 116,
     GroupSurveyReply = 117,
     BallotRequest = 118,
+    TransactionHeartbeat = 119,
     DurabilityQuery = 120,
     DurabilityReply = 121,
     ChangesGet = 130,

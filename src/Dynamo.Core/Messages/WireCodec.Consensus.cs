@@ -21,7 +21,7 @@ public static partial class WireCodec
     }
 
     private static bool IsConsensus(MessageTag tag) =>
-        tag is >= MessageTag.ConsistentCall and <= MessageTag.BallotRequest or MessageTag.EpochRaise
+        tag is >= MessageTag.ConsistentCall and <= MessageTag.TransactionHeartbeat or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges;
@@ -63,6 +63,10 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 KeyWithPosition(to, m.Key);
                 Write(to, m.Chosen);
+                break;
+            case TransactionHeartbeat m:
+                KeyWithPosition(to, m.RecordKey);
+                to.Fixed64(m.Attempt);
                 break;
             case PublishChanges m:
                 KeyWithPosition(to, m.Key);
@@ -221,6 +225,7 @@ public static partial class WireCodec
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
             Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
+        MessageTag.TransactionHeartbeat => new TransactionHeartbeat(KeyWithPosition(ref from), from.Fixed64()),
         MessageTag.BallotRequest => new BallotRequest(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from)),
         MessageTag.PublishChanges => new PublishChanges(
             KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue),

@@ -32,9 +32,10 @@ public sealed class MessageTableTests
                 (>= 100 and <= 117) or 120 or 121 or 130 or 131 or 150 or 151 => 6,
                 165 or 180 or 181 or 185 or 186 or 195 or 196 or 200 or 201 or 210 or 211 => 7,
                 220 or 221 or 251 or 252 => 7,
+                (>= 70 and <= 73) or (>= 80 and <= 82) or 118 or 240 => 8,
                 _ => null,
             };
-            Assert.InRange(entry.Level, released ?? 8, released ?? FormatLevel.Newest);
+            Assert.InRange(entry.Level, released ?? 9, released ?? FormatLevel.Newest);
         }
     }
 
@@ -61,8 +62,8 @@ public sealed class MessageTableTests
         + "IndexPage IndexPageReply ListPage ListPageReply OccupancyGet OccupancyReply OutlineGet OutlineGetReply "
         + "PaxosAccept PaxosPrepare PaxosRead PaxosReply PublishChanges "
         + "RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
-        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply VersionAgeGet VersionAgeReply "
-        + "VersionAsk VersionReply",
+        + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply TransactionHeartbeat "
+        + "VersionAgeGet VersionAgeReply VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 
     [Theory]

@@ -62,7 +62,7 @@ public class WireTagTests
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
             + " TombstoneRemove=108 GroupStatus=109 ConfigurationVote=110 ConfigurationVoteReply=111"
             + " RowsGet=112 RowsReply=113 VoterProbe=114 VoterProbeReply=115"
-            + " GroupSurvey=116 GroupSurveyReply=117 BallotRequest=118"
+            + " GroupSurvey=116 GroupSurveyReply=117 BallotRequest=118 TransactionHeartbeat=119"
             + " DurabilityQuery=120 DurabilityReply=121"
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151 EpochRaise=165"

@@ -17,6 +17,7 @@ internal static class AnyConsensus
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), r.Chance(0.3) ? AnyLog.PendingRecord(r) : Any.Record(r)),
         AnyLog.Announcement,
+        r => new TransactionHeartbeat(Any.Key(r), Any.Id(r).Value),
         r => new BallotRequest(Any.Id(r), Any.Key(r), Ballot(r)),
         r => new PaxosRead(Any.Id(r), Any.Key(r), Epoch(r)),
         r => new PaxosReply(Any.Id(r), (Vote)r.Below(3), Ballot(r), Ballot(r), Any.Record(r)),

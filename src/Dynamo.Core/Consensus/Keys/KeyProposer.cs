@@ -26,7 +26,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private Record _proposed = Record.Empty;
     private int _failures;
     private int _timeouts;
-    private bool _isLarge, _wasRejected;
+    private bool _isLarge, _wasRejected, _hasOwnVote;
 
     private enum Phase
     {
@@ -38,6 +38,11 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     }
 
     public int QueueLength => _queue.Count;
+
+    // The node's own vote cannot be lost, so a delay of it shows a slow disk rather than a faulty network.
+    private bool AwaitsOwnDisk => _phase is Phase.Preparing or Phase.Accepting && !_hasOwnVote && !_wasRejected;
+
+    private Instant SlowAt => _sentAt + group.Proposer.SlowPhase;
 
     public void Enqueue(PendingOperation pending)
     {
@@ -58,6 +63,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         var now = Node.Now;
         Fail(CallStatus.NoQuorum, pending => pending.Deadline <= now);
+        if (AwaitsOwnDisk && now >= SlowAt) AllowForSlowDisks();
         if (_queue.Count > 0 && now < _phaseDeadline)
         {
             Enter(_phase, _phaseDeadline - now);
@@ -92,6 +98,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         if (!_votes.Add(from, reply.Vote == Vote.Granted)) return;
 
+        if (from == Node.Self && AwaitsOwnDisk && Node.Now >= SlowAt) AllowForSlowDisks();
+        _hasOwnVote |= from == Node.Self;
         _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
 
         // If a value has been chosen, the highest accepted ballot in any majority carries it or a successor of it.
@@ -102,6 +110,15 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) OnChosen();
         else if (reply.Vote != Vote.Granted) OnRejected(reply.Vote);
+    }
+
+    // Without a majority by now, other disks are slow too. A new round would only queue behind this one, and so would
+    // that of another proposer. A peer's vote may have just missed a sync, and then takes twice as long.
+    private void AllowForSlowDisks()
+    {
+        foreach (var pending in _queue) pending.ReportQueued(Node);
+        var until = Instant.Min(_sentAt + ((Node.Now - _sentAt) * 3), _sentAt + (Node.Settings.RequestTimeout / 2));
+        if (until > _phaseDeadline) _phaseDeadline = until;
     }
 
     private void OnRejected(Vote vote)
@@ -232,6 +249,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         _votes = Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
         _wasRejected = false;
+        _hasOwnVote = false;
         _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
         Enter(phase, Extended(Node.TimeoutFor(group.Configuration, record.EstimatedSize)));
     }
@@ -275,7 +293,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     {
         _phase = phase;
         _phaseDeadline = Node.Now + timeout;
-        var wakeAt = _phaseDeadline;
+        var wakeAt = AwaitsOwnDisk && Node.Now < SlowAt ? Instant.Min(SlowAt, _phaseDeadline) : _phaseDeadline;
         foreach (var pending in _queue) wakeAt = Instant.Min(wakeAt, pending.Deadline);
         WakeAt(wakeAt);
     }

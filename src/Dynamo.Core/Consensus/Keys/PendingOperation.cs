@@ -6,6 +6,8 @@ namespace Dynamo.Core;
 /// <param name="deadline">The time at which the voter gives up.</param>
 internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Instant deadline)
 {
+    private bool _hasReportedQueued;
+
     public ConsistentOperation Operation => call?.Operation ?? ConsistentOperation.Read;
 
     public Instant Deadline => deadline;
@@ -29,6 +31,14 @@ internal sealed class PendingOperation(NodeId caller, ConsistentCall? call, Inst
 
     public void Respond(ConsensusNode node, RangeRows rows) =>
         node.Send(caller, call!.Reply(CallStatus.Rows, node.Session) with { Rows = rows });
+
+    /// <summary>Notifies the coordinator of an idempotent operation, once, that it should keep waiting.</summary>
+    public void ReportQueued(ConsensusNode node)
+    {
+        if (_hasReportedQueued || Operation.IsWrite || node.View.SpokenLevel < 7) return;
+        _hasReportedQueued = true;
+        Respond(node, CallStatus.Queued);
+    }
 
     /// <summary>Responds with a rejection, or with an unknown outcome if the write may still be chosen.</summary>
     public void Fail(ConsensusNode node, CallStatus rejection) =>

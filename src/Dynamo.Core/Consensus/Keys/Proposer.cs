@@ -14,14 +14,18 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     /// A <see cref="KeyProposer"/> lasts only while its key is busy. If its timeouts grew from the start for each
     /// request, slow voters could make every request spend its time on attempts that are abandoned too early.
     /// </remarks>
-    public TimeSpan MinPhaseTimeout =>
-        TimeSpan.FromTicks(Math.Min(2 * _phaseTime.Ticks, node.Settings.RequestTimeout.Ticks));
+    public TimeSpan MinPhaseTimeout => TimeSpan.FromTicks(
+        Math.Min(2 * Math.Max(_phaseTime.Ticks, node.LastPhaseTime.Ticks), node.Settings.RequestTimeout.Ticks));
+
+    /// <summary>The duration from which a prepare or accept counts as slow.</summary>
+    public TimeSpan SlowPhase => node.Settings.ReplicaTimeout / 4;
 
     /// <summary>Notes the time that a majority took to grant a prepare or accept.</summary>
     public void OnPhaseCompleted(TimeSpan elapsed)
     {
         _phaseTime = elapsed;
-        _isSlow = elapsed > node.Settings.ReplicaTimeout / 4;
+        _isSlow = elapsed > SlowPhase;
+        node.LastPhaseTime = elapsed;
     }
 
     /// <summary>Notes a time within which no majority granted a prepare or accept.</summary>
@@ -84,8 +88,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     // that long, every voter would become a proposer of the key, and they would preempt one another forever.
     private void Queue(KeyProposer proposer, PendingOperation pending)
     {
-        if (!pending.Operation.IsWrite && _isSlow && node.View.SpokenLevel >= 7)
-            pending.Respond(node, CallStatus.Queued);
+        if (_isSlow || node.LastPhaseTime > SlowPhase) pending.ReportQueued(node);
         proposer.Enqueue(pending);
     }
 }

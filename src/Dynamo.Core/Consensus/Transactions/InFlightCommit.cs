@@ -22,6 +22,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
     private TransactionToken _token = null!;
     private Key _recordKey = null!;
     private UInt128 _hash;
+    private ulong _attemptId;
+    private Instant _heartbeatAt = Instant.Never;
 
     // The outcome that the client gets once the intents are gone, and whether a commit may be in flight.
     private Outcome? _decided;
@@ -34,11 +36,21 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
 
     public override bool IsReadOnly => false;
 
+    protected override Instant NextDeadline => Instant.Min(base.NextDeadline, _heartbeatAt);
+
     private string Type => TypedBucket.TypeOf(request.Actions[0].Key.Bucket);
 
     private Unavailable Unknown => new(QuorumKind.PW, Majority, 0, MayTakeEffect: true);
 
     public override Outcome Abandon() => _decided ?? (_mayCommit ? Unknown : base.Abandon());
+
+    public override void OnTime(Instant now, Effects effects)
+    {
+        base.OnTime(now, effects);
+        if (now < _heartbeatAt) return;
+        if (now < RequestDeadline && !IsIdle) SendHeartbeat();
+        ScheduleHeartbeat();
+    }
 
     protected override void Begin()
     {
@@ -56,8 +68,31 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         _token = request.Token ?? Node.Transactions.Rent(Type, Node.View!);
         _recordKey = _token.RecordKey(Type);
         _hash = request.Token is null ? default : HashRequest();
+        ScheduleHeartbeat();
         if (Node.Transactions.Take(_recordKey, Now) is { } remembered) OnOpened(remembered);
         else Open();
+    }
+
+    // Heartbeats end at the deadline, so that a coordinator which makes no progress cannot keep its locks.
+    private void ScheduleHeartbeat() =>
+        _heartbeatAt = Now < RequestDeadline && Node.View!.SpokenLevel >= TransactionHeartbeat.Level
+            ? Now + Node.Settings.ReplicaTimeout
+            : Instant.Never;
+
+    // The record's voters need it too, because finishing a record that looks idle also aborts the attempt.
+    private void SendHeartbeat()
+    {
+        var view = Node.View!;
+        var owners = new SortedSet<NodeId>();
+        foreach (var key in request.Actions.Select(static action => action.Key).Append(_recordKey))
+        {
+            var (partition, n) = (view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
+            owners.UnionWith(view.Ring.PreferenceList(partition, n));
+            if (view.Other is { } other) owners.UnionWith(other.Ring.PreferenceList(partition, n));
+        }
+
+        var heartbeat = new TransactionHeartbeat(_recordKey, _attemptId);
+        foreach (var owner in owners.Where(view.IsReachable)) Effects.Send(owner, heartbeat);
     }
 
     // The record is chosen before any intent names it, or another node would find none and discard the intent.
@@ -84,8 +119,11 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         }
     }
 
-    private void LockAll(Attempt attempt) =>
+    private void LockAll(Attempt attempt)
+    {
+        _attemptId = attempt.Id;
         ParallelSteps.Run(_locks.Length, (i, done) => Lock(attempt, i, done), failure => Decide(attempt, failure));
+    }
 
     // A transaction never waits for a lock, so there are no deadlocks.
     private void Lock(Attempt attempt, int index, Action<Outcome?> done)

@@ -10,9 +10,13 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>The size from which a locked row counts towards <see cref="BusyUntil"/>.</summary>
     public const int LargeRowBytes = 8 << 10;
 
-    private const int MaxRecoveriesPerTick = 256, MaxRecoveredBytesPerTick = 128 << 10;
+    private const int MinRecoveriesPerTick = 16, MaxRecoveriesPerTick = 256, MaxRecoveredBytesPerTick = 128 << 10;
 
     private readonly Dictionary<Key, Entry> _rows = [];
+
+    // The attempts with a heartbeat since the last tick, and the number of rows whose recovery has ended since then.
+    private readonly Dictionary<ulong, Instant> _heartbeats = [];
+    private int _recovered;
     private (int LockedKeys, int Stalled)? _reported;
 
     /// <summary>The time until which the large rows of transactions may be waiting for one another.</summary>
@@ -38,7 +42,7 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
         if (intent is null && !(SortedBucket.IsReserved(key.Bucket) && !LogShard.Owns(key)
             && record.Siblings is [{ IsTombstone: false, ExpiresAt: 0 }]))
         {
-            if (_rows.Count > 0) _rows.Remove(key);
+            if (_rows.Count > 0 && _rows.Remove(key, out var ended) && ended.Recoveries > 0) _recovered++;
             return;
         }
 
@@ -47,9 +51,16 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
         if (_rows.TryGetValue(key, out var known) && known.Id == id) return;
         var largeBytes = intent is not null && record.EstimatedSize >= LargeRowBytes ? record.EstimatedSize : 0;
         if (largeBytes > 0) AllowFor(largeBytes);
-        var delay = TimeoutOf(Node.Settings) + (Node.Settings.ReplicaTimeout * Math.Max(0, group.VoterIndex));
-        _rows[key] = new Entry(group, id, intent?.Header(), Node.Now + delay, Recoveries: 0, largeBytes);
+        _rows[key] = new Entry(group, id, intent?.Header(), Node.Now + DelayIn(group), Recoveries: 0, largeBytes);
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
+    }
+
+    /// <summary>Restarts the timers of a transaction's record and of its attempt's intents.</summary>
+    public void OnHeartbeat(TransactionHeartbeat heartbeat)
+    {
+        if (_rows.Count == 0) return;
+        _heartbeats[heartbeat.Attempt] = Node.Now;
+        if (_rows.TryGetValue(heartbeat.RecordKey, out var record)) Postpone(heartbeat.RecordKey, record, Node.Now);
     }
 
     /// <summary>Reports the gauges soon, because the table that this one replaces may have left them above zero.</summary>
@@ -61,19 +72,54 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
 
     public override void OnTimer()
     {
-        // The delay is bounded, because large transactions may keep arriving.
-        var dueBy = Node.Now < BusyUntil ? Node.Now + (TimeoutOf(Node.Settings) * -2) : Node.Now;
-        var due = _rows.Where(row => row.Value.DueAt <= dueBy).OrderBy(static row => row.Value.DueAt.Microseconds);
+        ApplyHeartbeats();
         var bytes = 0L;
-        foreach (var (key, entry) in due.Take(MaxRecoveriesPerTick).ToList())
+        foreach (var (key, entry) in SelectDue())
         {
             if (entry.LargeBytes > 0 && bytes >= MaxRecoveredBytesPerTick) continue;
             bytes += entry.LargeBytes;
             Recover(key, entry);
         }
 
+        _recovered = 0;
         Report();
         if (_rows.Count > 0) WakeAfter(Node.Settings.ReplicaTimeout);
+    }
+
+    private TimeSpan DelayIn(ConsensusGroup group) =>
+        TimeoutOf(Node.Settings) + (Node.Settings.ReplicaTimeout * Math.Max(0, group.VoterIndex));
+
+    private void ApplyHeartbeats()
+    {
+        if (_heartbeats.Count == 0) return;
+        foreach (var (key, entry) in _rows.ToList())
+        {
+            if (entry.Intent is { } intent && _heartbeats.TryGetValue(intent.Attempt, out var at))
+                Postpone(key, entry, at);
+        }
+
+        _heartbeats.Clear();
+    }
+
+    private void Postpone(Key key, Entry entry, Instant from) =>
+        _rows[key] = entry with { DueAt = from + DelayIn(entry.Group) };
+
+    // Recovery bypasses admission control, so its rate follows its success, as in TCP's slow start. At a fixed rate,
+    // it would add the most work when the cluster is too busy to finish any.
+    private List<KeyValuePair<Key, Entry>> SelectDue()
+    {
+        var limit = Math.Min(MinRecoveriesPerTick + (2 * _recovered), MaxRecoveriesPerTick);
+
+        // The delay is bounded, because large transactions may keep arriving.
+        var dueBy = Node.Now < BusyUntil ? Node.Now + (TimeoutOf(Node.Settings) * -2) : Node.Now;
+        var due = _rows.Where(row => row.Value.DueAt <= dueBy).OrderBy(static row => row.Value.DueAt.Microseconds)
+            .ToLookup(static row => row.Value.Recoveries > 0);
+        var (untried, retries) = (due[false], due[true]);
+
+        // One intent suffices to abort an attempt, after which any write can remove the others. Retries have their own
+        // limit, so that the rows of an unavailable group do not hold up the rest.
+        var onePerAttempt = untried.DistinctBy(static row => row.Value.Intent?.Attempt);
+        return [.. onePerAttempt.UnionBy(untried, static row => row.Key).Take(limit), .. retries.Take(limit / 2)];
     }
 
     // The row is stored for the lock and again for the commit, at the megabyte per second that all timeouts assume.

@@ -8,6 +8,14 @@ namespace Dynamo.Core;
 /// <param name="Version">The version of the transaction record.</param>
 internal sealed record RecoverRow(Key Key, Intent? Intent, long Version) : Message;
 
+/// <summary>A notice that a slow transaction's coordinator is alive, which postpones recovery.</summary>
+/// <param name="RecordKey">The key of the transaction record.</param>
+/// <param name="Attempt">The current attempt, or 0 before the first.</param>
+internal sealed record TransactionHeartbeat(Key RecordKey, ulong Attempt) : Message
+{
+    public const int Level = 9;
+}
+
 /// <summary>A request that a voter compare its keys and accepted ballots in a range with the sender's.</summary>
 /// <param name="Id">The request id.</param>
 /// <param name="Partition">A key with the partition key, or the result of <see cref="Key.ScopeOf"/>.</param>

@@ -41,13 +41,14 @@ internal static class Transactions
         string.Join(' ', snapshot.Values.Select(static value => VirtualCluster.Texts(value).SingleOrDefault() ?? "-"));
 
     /// <summary>Starts a request on the first node, and runs until it sends a call, which is held back.</summary>
-    /// <remarks>That node's later calls are held back too, while its voter keeps working.</remarks>
+    /// <remarks>That node's later calls are held back too and its heartbeats are lost, but its voter works.</remarks>
     public static PausedRequest PauseAt(this ConsistentCluster c, ClientRequest request, Func<ConsistentCall, bool> isFirstHeld)
     {
         var paused = new PausedRequest(c);
         RequestId? id = null;
         c.Cluster.WireAndLoopback = (from, to, message) =>
         {
+            if (from == c.Node(0) && message is TransactionHeartbeat) return false;
             if (from != c.Node(0) || message is not ConsistentCall call || call.Id != (id ??= call.Id)) return true;
             var isHeld = paused.Held.Count > 0 || isFirstHeld(call);
             (isHeld ? paused.Held : paused.Sent).Add((to, call));
