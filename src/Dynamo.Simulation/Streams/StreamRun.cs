@@ -117,16 +117,15 @@ internal sealed class StreamRun
         return AwaitWriters();
     }
 
-    // No disk has an intent or a pending change, so no write can take effect any more.
     private string? ReadEverything()
     {
         var isRead = false;
-        _table.Scan(items =>
+        _writers.Settle(() => _table.Scan(items =>
         {
             _table.History.Final = items;
             _readers.CatchUp(_ => isRead = true);
-        });
-        return Await("The final scan or drain", () => isRead);
+        }));
+        return Await("The final transaction, scan or drain", () => isRead);
     }
 
     private string? Await(string task, Func<bool> isDone) => _simulator.Run(LivenessLimit, isDone) ? null
