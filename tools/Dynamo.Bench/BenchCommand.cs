@@ -30,6 +30,7 @@ internal sealed class BenchCommand : RootCommand
         The peers scenarios, transactions, ranges and compare-cas default to --rounds 1 --turns 3 --seconds 3 --warm-up 25.
         The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60; dynamodb-patterns to --keys 20000.
         The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
+        The cold scenario defaults to --rounds 1 --seconds 8 --warm-up 30 --keys 30000.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:
@@ -127,7 +128,8 @@ internal sealed class BenchCommand : RootCommand
     };
 
     private readonly ListOption _events = new("--events", "events for availability", AvailabilityScenario.Events);
-    private readonly ListOption _targets = new("--targets", "targets for availability", AvailabilityScenario.Targets);
+    private readonly ListOption _targets =
+        new("--targets", "targets for availability and cold", AvailabilityScenario.Targets);
     private readonly ListOption _patterns = new("--patterns", "rows for dynamodb-patterns", PatternsScenario.Names);
 
     private readonly Option<int?> _keys = new("--keys")

@@ -39,6 +39,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>The DynamoDB endpoints of the initial members, comma-separated.</summary>
     public string DynamoDbUrls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.DynamoDbUrl));
 
+    private IReadOnlyList<string> Launcher { get; init; } = [];
+
     /// <summary>Starts nodes and waits until each reaches all others.</summary>
     /// <param name="env">The run's settings.</param>
     /// <param name="nodes">The number of initial members.</param>
@@ -48,11 +50,12 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <param name="bed">The network, which the caller disposes, or null for loopback.</param>
     /// <param name="zoneOf">Returns an initial member's zone; null for no zones.</param>
     /// <param name="name">The cluster's name.</param>
+    /// <param name="launcher">A command that precedes each node's own, or null for none.</param>
     public static async Task<NodeFleet> Start(
         BenchEnvironment env, int nodes, string engine, CancellationToken cancel, int more = 0, Testbed? bed = null, Func<int, string>? zoneOf = null,
-        string name = "dynamo")
+        string name = "dynamo", IReadOnlyList<string>? launcher = null)
     {
-        var fleet = new NodeFleet(env, nodes, nodes + more, engine, bed, zoneOf, name);
+        var fleet = new NodeFleet(env, nodes, nodes + more, engine, bed, zoneOf, name) { Launcher = launcher ?? [] };
         try
         {
             for (var node = 0; node < nodes; node++) fleet.Start(node);
@@ -90,7 +93,9 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");
         _processes[node] = ChildProcess.Start(
             Testbed.NameOf(node), _place,
-            _bed.Command(node, [_place.Host, _place.Programs.Node, .. LaunchedProcess.NodeArguments(settings)]), isQuiet: true);
+            _bed.Command(
+                node, [.. Launcher, _place.Host, _place.Programs.Node, .. LaunchedProcess.NodeArguments(settings)]),
+            isQuiet: true);
     }
 
     /// <summary>Kills a node's process.</summary>

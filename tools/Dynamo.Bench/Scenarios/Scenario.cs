@@ -107,6 +107,11 @@ internal sealed record Scenario(
             SkippedParts = AvailabilityScenario.SkippedParts,
             Schedule = AvailabilityScenario.Schedule,
         },
+        new("cold", false, "a table and a bucket with tiny caches, and 1 ms for each disk read", ColdScenario.Round)
+        {
+            SkipReason = SlowDisk.SkipReason,
+            Schedule = ColdScenario.Schedule,
+        },
         new(
             "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
             JournalScenario.Round)
@@ -207,6 +212,7 @@ internal sealed record Scenario(
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
         StreamsScenario.Comparison,
+        .. ColdScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
         .. JournalQueriesScenario.Comparisons,
@@ -219,6 +225,7 @@ internal sealed record Scenario(
         new("kill", Sample.AllP999, 30),
         new("idle", Sample.Processors, 0.05),
         .. AvailabilityScenario.Limits,
+        .. ColdScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
         .. PeersTable.Limits,
