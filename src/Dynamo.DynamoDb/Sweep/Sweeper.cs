@@ -172,7 +172,8 @@ internal sealed class Sweeper
         if (table.History is null && table.KeepsItems && table.Holds.IsEmpty) return;
 
         // A change of what the table keeps takes effect at once. Otherwise the nodes take turns.
-        var uses = (table.History?.RecoveryDays, table.History?.Streams.Length, table.Holds.Length, table.KeepsItems);
+        var uses = (table.History?.RecoveryDays, table.History?.Streams.Length, table.Holds.Length, table.KeepsItems,
+            table.Archived is null);
         if (_jobs.TryGetValue((SweepTask.History, table.Id), out var known) && !uses.Equals(known.Subject))
             known.NotBefore = TimeSpan.Zero;
         Start(SweepTask.History, table.Id, table.Name, async job =>
