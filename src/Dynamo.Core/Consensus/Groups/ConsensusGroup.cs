@@ -153,7 +153,7 @@ internal sealed class ConsensusGroup
     {
         if (configuration.Epoch <= Configuration.Epoch) return;
         foreach (var voter in configuration.Voters) _voters.Verify(voter);
-        ChangeRole(State.Adopt(configuration, _node.Voter));
+        ChangeRole(State.Adopt(configuration, _node.Voter), LogGeneration.OnAdopted(this, configuration, _node.View));
     }
 
     public void OnDamage()
@@ -171,7 +171,9 @@ internal sealed class ConsensusGroup
     }
 
     /// <summary>Ends the current role, and begins that of the given state once it is durable.</summary>
-    public void ChangeRole(GroupState state)
+    /// <param name="state">The state.</param>
+    /// <param name="changes">Other changes to write in the same transaction.</param>
+    public void ChangeRole(GroupState state, params StoreChange[] changes)
     {
         if (state.Report == State.Report) return;
 
@@ -189,7 +191,7 @@ internal sealed class ConsensusGroup
         Reconfigurer.OnRoleChanged();
         Peers.OnRoleChanged(isNewEpoch: after.Configuration.Epoch != before.Configuration.Epoch);
         Proposer.Interrupt(staysVoter: after.Role is GroupRole.Syncing or GroupRole.Active);
-        Save(state, [], () =>
+        Save(state, changes, () =>
         {
             // Another role may have replaced this one while the write was in flight.
             if (ReferenceEquals(State.Report, after)) Resume();

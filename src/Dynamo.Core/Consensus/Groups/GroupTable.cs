@@ -7,7 +7,7 @@ internal sealed class GroupTable : ConsensusTask
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, ConsensusGroup?[]> _byType = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Dictionary<int, int>> _unconfirmedLosses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LossFindings> _unconfirmedLosses = new(StringComparer.Ordinal);
     private readonly ConsensusDeparture _departure;
     private readonly VoterDirectory _voters;
     private readonly GroupGauge _gauge;

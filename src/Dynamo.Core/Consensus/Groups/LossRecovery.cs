@@ -6,19 +6,26 @@ namespace Dynamo.Core;
 /// A forced configuration merges the rows of all members, so it loses only what none of them has.
 /// A request may be too short for the two surveys that prove a loss, so one that times out leaves its findings in
 /// <c>unconfirmed</c>, by type. The next request takes them when it starts, so the two surveys never overlap.
+/// It does the same while <see cref="InFlightAcceptLoss"/> stores a new generation.
 /// </remarks>
 internal sealed class LossRecovery(
-    ConsensusNode node, ConsistentType type, AcceptLoss request, Dictionary<string, Dictionary<int, int>> unconfirmed)
+    ConsensusNode node, ConsistentType type, AcceptLoss request, Dictionary<string, LossFindings> unconfirmed)
     : ConsensusTask(node)
 {
     private readonly Instant _deadline = node.Now + request.Remaining;
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
-    // By partition: the epoch in which the previous survey found the group lost.
-    private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found : [];
+    // By partition: the epoch in which the group was found lost before this request stored a generation.
+    private readonly Dictionary<int, int> _renewedFor =
+        unconfirmed.GetValueOrDefault(type.Name) is { } own && own.RenewedBy == request.Id ? new(own.LostIn) : [];
 
-    // By partition: the epoch of a forced configuration. They outlast a request, so a repeated one finds them too.
-    private readonly Dictionary<int, int> _forcedIn = [];
+    // By partition: the epoch in which the previous survey found the group lost.
+    private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found.LostIn : [];
+
+    // By partition: the latest configuration of each group that this survey has found lost again.
+    private readonly SortedDictionary<int, GroupConfiguration> _confirmed = [];
+    private readonly int _generationPartition = node.View.Ring.PartitionOf(LogShard.GenerationKey(type.Name)).Index;
+    private bool _isGenerationServed;
     private int _firstPartition;
     private int _notServing;
     private int _timeouts;
@@ -36,7 +43,7 @@ internal sealed class LossRecovery(
         }
         else if (Node.Now >= _deadline)
         {
-            unconfirmed[type.Name] = _lostIn;
+            unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null);
             Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request."));
         }
         else
@@ -73,10 +80,19 @@ internal sealed class LossRecovery(
         }
         else if (_notServing == 0)
         {
-            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []) { Version = IdentifyLoss() });
+            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []));
+        }
+        else if (!MayForce() && _isGenerationServed)
+        {
+            unconfirmed[type.Name] = new LossFindings(_lostIn, request.Id);
+            Finish(new Stored(ReadOnlyMemory<byte>.Empty, []) { Version = LogGeneration.Of(Node.Now.Microseconds) });
         }
         else
         {
+            if (MayForce())
+                foreach (var (partition, latest) in _confirmed.OrderBy(lost => lost.Key != _generationPartition))
+                    Force(new PartitionId(partition), latest);
+            _confirmed.Clear();
             _notServing = 0;
             WakeAt(Instant.Min(_deadline, Node.Now + Node.Settings.ReplicaTimeout));
         }
@@ -87,7 +103,7 @@ internal sealed class LossRecovery(
         var partition = _firstPartition + offset;
         var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
         var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
-        if (group.Latest.IsForced) _forcedIn[partition] = group.Latest.Epoch;
+        if (partition == _generationPartition) _isGenerationServed = group.HasMajority;
         if (group.HasMajority) return;
         _notServing++;
 
@@ -99,13 +115,14 @@ internal sealed class LossRecovery(
         }
 
         // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
-        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) Force(new PartitionId(partition), latest);
+        if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) _confirmed[partition] = latest;
         _lostIn[partition] = latest.Epoch;
     }
 
-    // Returns a number that differs for each loss, or 0 if nothing was lost.
-    private long IdentifyLoss() => (long)_forcedIn.Aggregate(
-        0UL, static (sum, forced) => sum ^ VersionsHash.Mix(((ulong)(uint)forced.Key << 32) | (uint)forced.Value));
+    // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own
+    // group is lost, it cannot be read until that group is forced, which changes it.
+    private bool MayForce() => Node.View.FormatLevel < LogId.Level || _confirmed.ContainsKey(_generationPartition)
+        || _confirmed.All(lost => _renewedFor.GetValueOrDefault(lost.Key, -1) == lost.Value.Epoch);
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {
@@ -131,3 +148,8 @@ internal sealed class LossRecovery(
         Node.Send(Node.Self, new ForwardReply(request.Id, outcome));
     }
 }
+
+/// <summary>The findings that a <see cref="LossRecovery"/> leaves for the next.</summary>
+/// <param name="LostIn">By partition: the epoch in which the last survey found the group lost.</param>
+/// <param name="RenewedBy">The request that continues only once it has stored a new generation, or null.</param>
+internal sealed record LossFindings(Dictionary<int, int> LostIn, RequestId? RenewedBy);

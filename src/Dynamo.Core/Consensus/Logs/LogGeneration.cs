@@ -1,0 +1,31 @@
+namespace Dynamo.Core;
+
+/// <summary>The values of a type's generation key, which must change before any lost group serves again.</summary>
+internal static class LogGeneration
+{
+    /// <summary>Returns a generation other than 0, from a number that differs for each loss.</summary>
+    public static long Of(long loss) => (long)VersionsHash.Mix((ulong)loss) | 1;
+
+    public static Value Encode(long generation)
+    {
+        var body = new WireWriter();
+        body.Signed(generation);
+        return new Value { Body = body.WrittenMemory };
+    }
+
+    /// <summary>Returns the rows that a node stores in the transaction in which it adopts a configuration.</summary>
+    /// <remarks>
+    /// No round can change the key while its own group is lost. Every source of the forced configuration instead offers
+    /// a new value at the last round of the skipped epoch, which the voters prefer to any row that has survived. The
+    /// row depends only on the epoch, because a ballot has one value.
+    /// </remarks>
+    public static StoreChange[] OnAdopted(ConsensusGroup group, GroupConfiguration next, ClusterView view)
+    {
+        if (!next.IsForced || view.FormatLevel < LogId.Level) return [];
+        var key = LogShard.GenerationKey(group.Id.Type);
+        if (view.Ring.PartitionOf(key) != group.Id.Partition) return [];
+        var ballot = Ballot.Of(next.Epoch - 1, int.MaxValue - 1, voter: 0);
+        var value = new Sibling(ConsistentRow.DotOf(ballot.Value), 1, Encode(Of(ballot.Value)));
+        return [group.Rows.Put(key, ConsistentRow.Accept(ballot, ConsistentRow.RecordOf(value)))];
+    }
+}
