@@ -10,6 +10,10 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
 
     private ArchiveEntry Entry => backup.Archived!;
 
+    private string Status => IsDeleted ? "DELETED"
+        : backup.Filling is not null ? "CREATING"
+        : Entry.Damage is null ? "AVAILABLE" : "DAMAGED";
+
     public static string TypeOf(TableDefinition backup) => backup.Archived!.IsDeletedTable ? "SYSTEM" : "USER";
 
     /// <summary>Writes the member <c>BackupDescription</c>.</summary>
@@ -35,6 +39,15 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
                 table.WriteIndexSchema(index);
                 if (!index.IsLocal) table.WriteCapacity(index.Throughput);
             });
+        if (Entry.StreamViewType is { } viewType)
+        {
+            json.WriteStartObject("StreamDescription");
+            json.WriteBoolean("StreamEnabled", true);
+            json.WriteString("StreamViewType", viewType);
+            json.WriteEndObject();
+        }
+
+        table.WriteEncryption();
         json.WriteStartObject("TimeToLiveDescription");
         json.WriteString("TimeToLiveStatus", backup.TimeToLive is null ? "DISABLED" : "ENABLED");
         if (backup.TimeToLive is { } ttl) json.WriteString("AttributeName", ttl.Attribute);
@@ -56,6 +69,11 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
     {
         WriteTable();
         WriteBackup();
+
+        // These are for the console. SDKs ignore members that DynamoDB does not have.
+        json.WriteTime("TableCreationDateTime", backup.CreatedAt);
+        json.WriteNumber("ItemCount", Entry.ItemCount);
+        json.WriteBoolean("HasDigest", Entry.Digest is not null);
     }
 
     private void WriteTable()
@@ -70,7 +88,7 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
         json.WriteString("BackupArn", backup.BackupArn);
         json.WriteString("BackupName", Entry.Name);
         json.WriteNumber("BackupSizeBytes", Entry.SizeBytes);
-        json.WriteString("BackupStatus", IsDeleted ? "DELETED" : backup.Filling is null ? "AVAILABLE" : "CREATING");
+        json.WriteString("BackupStatus", Status);
         json.WriteString("BackupType", TypeOf(backup));
         json.WriteTime("BackupCreationDateTime", Entry.CreatedAt);
         if (backup.History is { } history)

@@ -12,19 +12,7 @@ internal static class BackupOperations
         var backupName = call.Request.RequiredName("BackupName");
         call.Request.ThrowIfInvalid();
         var table = await ReadTable(call, name).ConfigureAwait(false);
-        var backup = await CopySource.Hold(call, table, async (source, jobId) =>
-        {
-            var job = await CopySource.Latest(call, source, jobId).ConfigureAwait(false);
-            var id = Guid.NewGuid().ToString();
-            var created = source.WithoutHistory().WithId(id) with
-            {
-                Archived = new ArchiveEntry(
-                    ArchiveEntry.IdOf(job.RestoredTo, id), backupName, job.RestoredTo, source.Id),
-                Filling = job,
-            };
-            await call.Catalog.AddToArchive(created).ConfigureAwait(false);
-            return created;
-        }).ConfigureAwait(false);
+        var backup = await new BackupCreation(call, table, backupName).Run().ConfigureAwait(false);
         new BackupDescription(call.Response, backup).WriteDetails();
     }
 
@@ -71,12 +59,13 @@ internal static class BackupOperations
     }
 
     /// <summary>Reads <c>BackupArn</c>, checks the permission on its table, and returns the backup's key.</summary>
-    public static Key ReadArn(RequestReader request)
+    /// <param name="request">The request.</param>
+    /// <param name="suffix">The text that follows the ARN in the member.</param>
+    public static Key ReadArn(RequestReader request, string suffix = "")
     {
         var arn = request.RequiredString("BackupArn", MinArnLength, MaxArnLength);
         request.ThrowIfInvalid();
-        if (arn.Split("/backup/") is not [var tableArn, { Length: > 0 and < 64 } id]
-            || RequestReader.TableOfArn(tableArn) is null)
+        if (TableDefinition.SplitArn(arn[..^suffix.Length], "backup") is not (var tableArn, { Length: < 64 } id))
             throw ApiException.Validation("Invalid Backup ARN");
         var table = request.TableNameOf(tableArn, "backupArn");
         request.ThrowIfInvalid();

@@ -7,16 +7,20 @@ internal static class CopySource
     /// <param name="call">The call.</param>
     /// <param name="source">The table or backup.</param>
     /// <param name="create">The function, which receives the held source and the job's id.</param>
+    /// <param name="sharedId">The id of a job that other calls may be creating too, or null for a new one.</param>
     public static async Task<TableDefinition> Hold(
-        ApiCall call, TableDefinition source, Func<TableDefinition, string, Task<TableDefinition>> create)
+        ApiCall call, TableDefinition source, Func<TableDefinition, string, Task<TableDefinition>> create,
+        string? sharedId = null)
     {
-        var hold = new CopyHold(Guid.NewGuid().ToString(), call.Time.GetUtcNow());
+        var hold = new CopyHold(sharedId ?? Guid.NewGuid().ToString(), call.Time.GetUtcNow());
+        TableDefinition WithHold(TableDefinition table) =>
+            table.Holds.Any(other => other.Id == hold.Id) ? table : table with { Holds = table.Holds.Add(hold) };
         var held = source.Archived is null
             ? await call.Service.Histories.Change(source, drains: false, (current, _) => current.Id == source.Id
-                ? current with { Holds = current.Holds.Add(hold) }
+                ? WithHold(current)
                 : throw BackupOperations.TableNotFound(source.Name)).ConfigureAwait(false)
             : await call.Catalog.TryChange(source, current => current.IsBackup
-                ? current with { Holds = current.Holds.Add(hold) }
+                ? WithHold(current)
                 : throw BackupOperations.NotFound()).ConfigureAwait(false) ?? throw BackupOperations.NotFound();
         try
         {
@@ -25,9 +29,9 @@ internal static class CopySource
             call.Sweeper.Wake();
             return created;
         }
-        catch (ApiException error) when (error.Status != 500)
+        catch (ApiException error) when (error.Status != 500 && sharedId is null)
         {
-            // If this fails, or the definition may have been stored, the sweep removes a hold that no job needs.
+            // If this fails, or any call may have stored the definition, the sweep removes a hold that no job needs.
             await Release(call.Catalog, new CopyJob(hold.Id, source.Name, source.Id, default))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
@@ -83,7 +87,7 @@ internal static class CopySource
     private static CopyJob JobOf(TableDefinition source, string id, DateTimeOffset time, Checkpoint from) =>
         new(id, source.Name, source.Id, time) { From = from, Generation = source.History!.Generation };
 
-    private static ApiException Changed(TableDefinition source) => new(
+    public static ApiException Changed(TableDefinition source) => new(
         "TableInUseException",
         $"The table {source.Name} was deleted, or its history has just changed. Repeat the request.");
 }

@@ -13,11 +13,11 @@ internal sealed class ItemBatches(
 {
     private const int MaxItems = 32, MaxBytes = 48 << 10;
 
-    /// <summary>Stores items under their names, or deletes those without a value. Returns their total size.</summary>
-    public async Task<long> Write(IEnumerable<(Key Key, Value? Value)> items, CancellationToken cancel)
+    /// <summary>Stores items under their names, or deletes those without a value.</summary>
+    public async Task Write(IEnumerable<(Key Key, Value? Value)> items, CancellationToken cancel)
     {
         List<List<TransactionAction>> batches = [];
-        var (total, batchBytes) = (0L, 0L);
+        var batchBytes = 0L;
         foreach (var (source, value) in items)
         {
             Invariant.Holds(Key.TryIn(table.Bucket, source.Name, out var key), "A key is valid in every table.");
@@ -27,7 +27,6 @@ internal sealed class ItemBatches(
             var stored = item is not null ? StoredItem.Encode(table, item)
                 : value is not null ? IndexedValue.Create([], IndexedValue.PayloadOf(value).Span)
                 : null;
-            total += item?.Size ?? 0;
             batchBytes += stored?.Body.Length ?? 0;
             if (batches is [] or [.., { Count: MaxItems }] || batchBytes > MaxBytes)
             {
@@ -40,7 +39,6 @@ internal sealed class ItemBatches(
         }
 
         await SweepStore.ForEach(batches, Commit, cancel).ConfigureAwait(false);
-        return total;
     }
 
     private Task Commit(List<TransactionAction> actions)

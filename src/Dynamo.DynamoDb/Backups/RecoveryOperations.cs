@@ -39,13 +39,17 @@ internal static class RecoveryOperations
     public static async Task RestoreTableFromBackup(ApiCall call)
     {
         var target = new RestoreRequest(call.Request);
-        var backup = await BackupOperations.Find(call, BackupOperations.ReadArn(call.Request)).ConfigureAwait(false);
+        var salvages =
+            call.Request.String("BackupArn")?.EndsWith(BackupVerifier.SalvageSuffix, StringComparison.Ordinal) == true;
+        var key = BackupOperations.ReadArn(call.Request, salvages ? BackupVerifier.SalvageSuffix : "");
+        var backup = await BackupOperations.Find(call, key).ConfigureAwait(false);
         if (backup.Filling is not null) throw BackupOperations.InUse(backup, "it is being created");
         await Restore(call, target, backup, async (source, jobId) =>
             await CopySource.Latest(call, source, jobId).ConfigureAwait(false) with
             {
                 RestoredTo = source.Archived!.CreatedAt,
                 BackupArn = source.BackupArn,
+                Salvages = salvages,
             }).ConfigureAwait(false);
     }
 
@@ -66,8 +70,9 @@ internal static class RecoveryOperations
             .Where(static table => table.Archived is null || table is { IsBackup: true, Archived.IsDeletedTable: true })
             .ToList();
         if (tables.Count == 0) throw BackupOperations.TableNotFound(name);
-        var source = time is { } at ? await FindRestorable(call, tables, at).ConfigureAwait(false) : tables[0];
-        if (source.History is not { RecoveryDays: > 0 }) throw NotEnabled(name);
+        var source = time is { } at
+            ? await FindRestorable(call, tables, at).ConfigureAwait(false)
+            : FindLatest(tables);
         await Restore(call, target, source, (held, jobId) => time is { } at
             ? CopySource.At(call, held, jobId, at)
             : CopySource.Latest(call, held, jobId)).ConfigureAwait(false);
@@ -82,9 +87,31 @@ internal static class RecoveryOperations
         target = await CopySource.Hold(call, source, async (held, jobId) =>
         {
             var created = target with { Filling = await plan(held, jobId).ConfigureAwait(false) };
+            if (held.Archived is not null)
+                created = await new BackupVerifier(call.Service, held).Admit(created).ConfigureAwait(false);
             return await call.Catalog.TryCreate(created).ConfigureAwait(false) ? created : throw exists;
         }).ConfigureAwait(false);
         new TableDescription(call.Response, target, statistics: null).Write("TableDescription");
+    }
+
+    // The table that was deleted last is often only the empty replacement of the one that the caller wants.
+    private static TableDefinition FindLatest(List<TableDefinition> tables) => tables switch
+    {
+        [{ Archived: not null }, _, ..] => throw ApiException.Validation(
+            $"UseLatestRestorableTime is ambiguous for the table {tables[0].Name}{DescribeDeleted(tables)}"),
+        [{ History.RecoveryDays: > 0 } table, ..] => table,
+        _ => throw NotEnabled(tables),
+    };
+
+    private static string DescribeDeleted(List<TableDefinition> tables)
+    {
+        var deleted = tables.Where(static table => table.Archived is not null).Select(static table =>
+            $"{table.BackupArn} (created {table.CreatedAt.UtcDateTime:s}Z, "
+            + $"deleted {table.Archived!.CreatedAt.UtcDateTime:s}Z, "
+            + $"{(table.Archived.Digest is null ? "about " : "")}{table.Archived.ItemCount} items)").ToList();
+        return deleted.Count == 0 ? ""
+            : ". To restore a deleted table with this name, specify a RestoreDateTime at which it existed, or pass its "
+                + $"ARN to RestoreTableFromBackup: {string.Join(", ", deleted)}";
     }
 
     private static async Task<TableDefinition> FindRestorable(
@@ -96,10 +123,12 @@ internal static class RecoveryOperations
             var table = await call.Service.Histories.Renew(listed).ConfigureAwait(false);
             var window = await RecoveryWindow.Read(call.Service.Histories.LogOf(table), table).ConfigureAwait(false);
             if (window?.Contains(time) == true) return table;
-            windows.Add(window?.ToString() ?? "at no time yet");
+            windows.Add(window?.ToString() ?? (table.Archived is null
+                ? "at no time yet"
+                : $"as it was deleted, from the backup {table.BackupArn}"));
         }
 
-        throw windows.Count == 0 ? NotEnabled(tables[0].Name) : new ApiException(
+        throw windows.Count == 0 ? NotEnabled(tables) : new ApiException(
             "InvalidRestoreTimeException",
             $"RestoreDateTime is {time.UtcDateTime:O}, "
             + $"but the table can be restored {string.Join(", and ", windows)}.");
@@ -141,6 +170,7 @@ internal static class RecoveryOperations
     private static TableDefinition WithDays(TableDefinition table, int days) =>
         table with { History = table.History is null ? null : table.History with { RecoveryDays = days } };
 
-    private static ApiException NotEnabled(string name) =>
-        new("PointInTimeRecoveryUnavailableException", $"Point in time recovery is not enabled for table '{name}'");
+    private static ApiException NotEnabled(List<TableDefinition> tables) => new(
+        "PointInTimeRecoveryUnavailableException",
+        $"Point in time recovery is not enabled for table '{tables[0].Name}'{DescribeDeleted(tables)}");
 }

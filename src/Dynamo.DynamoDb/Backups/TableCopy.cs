@@ -84,27 +84,43 @@ internal sealed class TableCopy
         // A backup needs no index terms, because a restore computes them.
         var writer = new ItemBatches(
             _store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Persist);
-        var (count, bytes) = (0L, 0L);
+        var scanned = source.Archived is null || Job.Salvages ? null : new ItemTally();
         for (ScanCursor? next = default(ScanCursor); next is { } from;)
         {
             var page = await Persist(() => _store.Scan(source.Bucket, from, abortsUncaptured: true))
                 .ConfigureAwait(false);
             var items = page.Items.Select(static row => (row.Key, row.Found.Siblings[0].Value));
-            var written = await writer.Write(items, _cancel).ConfigureAwait(false);
-            count += page.Items.Length;
-            bytes += written;
+            await writer.Write(items, _cancel).ConfigureAwait(false);
+            scanned?.Add(page);
             next = page.Next;
             await EndPage().ConfigureAwait(false);
         }
 
         if (undo is not null) await undo.Run(cuts, items => writer.Write(items, _cancel)).ConfigureAwait(false);
+        var stored = _target.Archived is null ? null : await CountTarget().ConfigureAwait(false);
         await ReadSource().ConfigureAwait(false);
+        if (scanned is not null) await Verify(source, scanned).ConfigureAwait(false);
         await Persist(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
         {
             Filling = null,
-            Archived = current.Archived is null ? null : current.Archived with { ItemCount = count, SizeBytes = bytes },
+            Archived = stored?.ApplyTo(current.Archived! with { Generation = Job.Generation }),
         })).ConfigureAwait(false);
         await CheckTarget().ConfigureAwait(false);
+    }
+
+    // The scan of the source has also seen changes that were then undone.
+    private Task<ItemTally?> CountTarget() =>
+        ItemTally.Read(cursor => Persist(() => _store.Scan(_target.Bucket, cursor)), async () =>
+        {
+            await EndPage().ConfigureAwait(false);
+            return true;
+        });
+
+    private async Task Verify(TableDefinition backup, ItemTally scanned)
+    {
+        var verifier = new BackupVerifier(_service, backup);
+        if (await Persist(() => verifier.Verify(scanned, Job.Generation)).ConfigureAwait(false) is { } damage)
+            throw new CopyImpossibleException(verifier.Explain(damage));
     }
 
     // While the hold, the generation and the log's epoch last, no item is purged or lost, and every change is captured.

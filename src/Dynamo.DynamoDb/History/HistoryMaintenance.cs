@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// <summary>
 /// The sweep's task for a table's history or an archived definition: checkpoints, retention and removal.
 /// </summary>
-/// <remarks>Every step is idempotent, so only the deletion of pages takes a claim.</remarks>
+/// <remarks>Every step is idempotent, so only the long ones take a claim.</remarks>
 /// <param name="service">The node's services.</param>
 /// <param name="store">The store.</param>
 internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore store)
@@ -39,6 +39,8 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
         if (table.KeepsItems || table.History?.Streams is [_, ..]) await Trim(table, now, cancel).ConfigureAwait(false);
         else if (table.History is null || await Delete(table, table.History.Log, cancel).ConfigureAwait(false))
             await Catalog.RemoveFromArchive(table).ConfigureAwait(false);
+        if (table is { IsBackup: true, Archived.IsDeletedTable: true })
+            await new BackupVerifier(service, table).Count(store, cancel).ConfigureAwait(false);
     }
 
     // Returns the time, which is trusted if there is a log to trim.

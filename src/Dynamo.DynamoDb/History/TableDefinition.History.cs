@@ -38,6 +38,13 @@ internal sealed partial record TableDefinition
     /// <summary>The key under which the definition is stored.</summary>
     public Key StoredKey => Archived is null ? TableType.CatalogKey(Name) : Catalog.ArchiveKey(Name, Archived.Id);
 
+    /// <summary>Returns the table's ARN and the id in an ARN of the form <c>TABLE/KIND/ID</c>, or null.</summary>
+    public static (string TableArn, string Id)? SplitArn(string arn, string kind) =>
+        arn.Split('/', 4) is [var prefix, var table, var found, { Length: > 0 } id] && found == kind
+        && RequestReader.TableOfArn($"{prefix}/{table}") is not null
+            ? ($"{prefix}/{table}", id)
+            : null;
+
     /// <summary>Returns the definition without its log, streams, recovery and jobs, for a copy elsewhere.</summary>
     public TableDefinition WithoutHistory() =>
         this with { History = null, Archived = null, Filling = null, Holds = [] };

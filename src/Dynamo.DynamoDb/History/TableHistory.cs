@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text.Json.Serialization;
 
 namespace Dynamo.DynamoDb;
 
@@ -78,6 +79,7 @@ internal sealed record StreamDefinition(string ViewType, DateTimeOffset CreatedA
 }
 
 /// <summary>The identity of a backup, or of a deleted table that is kept for its streams or for recovery.</summary>
+/// <remarks>0.6.0 drops the optional members when it rewrites an entry, which then counts as unverified.</remarks>
 /// <param name="Id">The end of the backup's ARN.</param>
 /// <param name="Name">The backup's name.</param>
 /// <param name="CreatedAt">The time of the backup, or of the table's deletion.</param>
@@ -93,8 +95,30 @@ internal sealed record ArchiveEntry(string Id, string Name, DateTimeOffset Creat
 
     public long SizeBytes { get; init; }
 
+    /// <summary>The <see cref="ItemTally.Digest"/>, or null while the count and the size are estimates.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Digest { get; init; }
+
+    /// <summary>The <see cref="LogExtent.Generation"/> in which the items were complete, or null if unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long? Generation { get; init; }
+
+    /// <summary>The number of pages that a deleted table's log had before its items were counted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long LogPages { get; init; }
+
+    /// <summary>The description of the damage that a restore has found, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? Damage { get; init; }
+
+    /// <summary>The view type of the stream that the table had, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public string? StreamViewType { get; init; }
+
     public static string IdOf(DateTimeOffset time, string randomId) =>
         $"{time.ToUnixTimeMilliseconds():D14}-{randomId[..8]}";
+
+    public bool HasIdOf(string randomId) => Id.EndsWith(randomId[..8], StringComparison.Ordinal);
 }
 
 /// <summary>The work that fills a backup or a restored table.</summary>
@@ -115,6 +139,10 @@ internal sealed record CopyJob(string Id, string SourceName, string SourceId, Da
 
     /// <summary>Whether the changes after the checkpoint are kept as far as <see cref="RestoredTo"/>.</summary>
     public bool ReadsOn { get; init; }
+
+    /// <summary>Whether the source is a backup whose items are restored even if they fail verification.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Salvages { get; init; }
 
     /// <summary>Whether an attempt has begun to write to the bucket, so that the next one needs another.</summary>
     public bool IsStarted { get; init; }

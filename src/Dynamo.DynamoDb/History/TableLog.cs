@@ -29,6 +29,9 @@ internal sealed class TableLog(SweepStore store, TableDefinition table, LogId lo
             "Backups and recovery need the time, and a majority of the members has not confirmed this node's clock. "
             + "Synchronize the clocks with NTP, and start the members that are down.");
 
+    /// <summary>Returns the number of pages that have been published, including trimmed ones.</summary>
+    public static long PagesOf(LogExtent extent) => extent.Ends.Sum(static end => end.Page);
+
     public Task<LogExtent> ReadExtent() => Execute<LogExtent>(new LogExtentRequest(table.Bucket, log, Drains: false));
 
     /// <summary>Returns the extent once it has every change that committed before this call.</summary>

@@ -26,9 +26,8 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
     public static (string Table, string Label) ReadArn(RequestReader request, string arn, string path)
     {
         request.ThrowIfInvalid();
-        if (arn.Split("/stream/") is not [var tableArn, { Length: > 0 } label]
-            || RequestReader.TableOfArn(tableArn) is null)
-            throw ApiException.Validation("Invalid StreamArn");
+        var (tableArn, label) =
+            TableDefinition.SplitArn(arn, "stream") ?? throw ApiException.Validation("Invalid StreamArn");
         var table = request.TableNameOf(tableArn, path);
         request.ThrowIfInvalid();
         return (table, label);

@@ -62,8 +62,8 @@ internal sealed partial class Catalog
         return isSame ? changed : null;
     }
 
-    /// <summary>Stores an archived definition, unless its key is taken.</summary>
-    public Task AddToArchive(TableDefinition archived) =>
+    /// <summary>Stores an archived definition, or returns false if its key is taken.</summary>
+    public Task<bool> AddToArchive(TableDefinition archived) =>
         TryWrite(archived.StoredKey, null, TableCodec.Encode(archived));
 
     /// <summary>Removes an archived definition that nothing needs any more, and has its items purged.</summary>
@@ -79,7 +79,8 @@ internal sealed partial class Catalog
     private async Task<bool> TryMoveToArchive(Entry deleting)
     {
         var table = deleting.Table;
-        var extent = await new TableLog(new SweepStore(_node), table).Drain().ConfigureAwait(false);
+        var log = new TableLog(new SweepStore(_node), table);
+        var extent = await log.Drain().ConfigureAwait(false);
         var statistics = await TableSummaries.TryReadStatistics(_node, table).ConfigureAwait(false);
         var now = extent.Time == 0 ? _clock.GetUtcNow() : TableLog.TimeOf(extent);
         var entry = new ArchiveEntry(
@@ -88,12 +89,23 @@ internal sealed partial class Catalog
             IsDeletedTable = true,
             ItemCount = statistics?.ItemCount ?? 0,
             SizeBytes = statistics?.SizeBytes ?? 0,
+            Generation = extent.Generation,
+            StreamViewType = table.History!.EnabledStream()?.ViewType,
         };
+
+        // An operator tells the tables of one name apart by their sizes. The sweep counts a large one later.
+        if (table.History.RecoveryDays > 0
+            && await ItemTally.TryReadBriefly(_node, table.Bucket, _clock).ConfigureAwait(false) is { } items)
+        {
+            if ((await log.ReadExtent().ConfigureAwait(false)).Generation != extent.Generation) return false;
+            entry = items.ApplyTo(entry) with { LogPages = TableLog.PagesOf(extent) };
+        }
+
         var archived = table with
         {
             IsDeleting = false,
             Archived = entry,
-            History = table.History!.WithoutStream(now, extent.Ends.Select(static end => end.Page)),
+            History = table.History.WithoutStream(now, extent.Ends.Select(static end => end.Page)),
         };
         var remove = new TransactionAction(table.StoredKey, ActionKind.Delete, WriteCondition.Unchanged)
         {

@@ -102,7 +102,13 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
             json.WriteTime("LastUpdateToPayPerRequestDateTime", onDemandAt);
         json.WriteEndObject();
         if (settings.TableClass is { } tableClass) WriteSummary("TableClassSummary", "TableClass", tableClass);
-        if (settings.KmsKey is not { } key) return;
+        WriteEncryption();
+    }
+
+    /// <summary>Writes the member <c>SSEDescription</c>, if the table has a key.</summary>
+    public void WriteEncryption()
+    {
+        if (table.Settings.KmsKey is not { } key) return;
         json.WriteStartObject("SSEDescription");
         json.WriteString("Status", "ENABLED");
         json.WriteString("SSEType", "KMS");

@@ -1,0 +1,74 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The count, size and digest of the items that a scan has returned.</summary>
+/// <remarks>
+/// Digests are stored, so their definition cannot change: the sum of the first 128 bits of each item's SHA-256 hash,
+/// which covers the length of its key, the key, and the value without index terms. A sum does not depend on the order.
+/// </remarks>
+internal sealed class ItemTally
+{
+    private static readonly TimeSpan BriefScan = TimeSpan.FromSeconds(1);
+
+    private UInt128 _sum;
+    private long _bytes;
+
+    public long Count { get; private set; }
+
+    public string Digest => $"{_sum:x32}";
+
+    /// <summary>Scans a bucket, or returns null if a function that is called between the pages returns false.</summary>
+    public static async Task<ItemTally?> Read(Func<ScanCursor, Task<ScanPage>> scan, Func<Task<bool>> continues)
+    {
+        var tally = new ItemTally();
+        var cursor = default(ScanCursor);
+        do
+        {
+            var page = await scan(cursor).ConfigureAwait(false);
+            tally.Add(page);
+            if (page.Next is not { } next) return tally;
+            cursor = next;
+        }
+        while (await continues().ConfigureAwait(false));
+        return null;
+    }
+
+    /// <summary>Scans a bucket while a client waits. Returns null if that fails or takes too long.</summary>
+    public static async Task<ItemTally?> TryReadBriefly(INodePort node, string bucket, TimeProvider clock)
+    {
+        var (store, startedAt) = (new SweepStore(node), clock.GetTimestamp());
+        try
+        {
+            return await Read(
+                cursor => store.Scan(bucket, cursor),
+                () => Task.FromResult(clock.GetElapsedTime(startedAt) < BriefScan)).ConfigureAwait(false);
+        }
+        catch (ApiException)
+        {
+            return null;
+        }
+    }
+
+    public void Add(ScanPage page)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        Span<byte> length = stackalloc byte[sizeof(int)];
+        foreach (var (key, found) in page.Items)
+        {
+            var value = found.Siblings[0].Value!;
+            BinaryPrimitives.WriteInt32BigEndian(length, key.Name.Length);
+            hash.AppendData(length);
+            hash.AppendData(key.Name);
+            hash.AppendData(IndexedValue.PayloadOf(value).Span);
+            _sum += BinaryPrimitives.ReadUInt128BigEndian(hash.GetHashAndReset());
+            _bytes += StoredItem.TryDecode(value)?.Size ?? 0;
+            Count++;
+        }
+    }
+
+    /// <summary>Returns an entry that describes these items.</summary>
+    public ArchiveEntry ApplyTo(ArchiveEntry entry) =>
+        entry with { ItemCount = Count, SizeBytes = _bytes, Digest = Digest };
+}
