@@ -14,6 +14,10 @@ namespace Dynamo.Cli.Backup;
 /// <param name="keyFile">The key file for encrypted backups; null for none.</param>
 internal sealed class RestorePlan(string folder, bool isWholeCluster, bool allowStale, string? keyFile) : IDisposable
 {
+    /// <summary>The effect of an accepted loss on the tables' histories.</summary>
+    public const string HistoryWarning = "Reopening the tables with accept-loss discards their streams and recovery "
+        + "windows, so no table can then be restored to an earlier time. Table backups and deleted tables are kept.";
+
     private const int PageKeys = 1_000;
 
     private const string NoSnapshot = "The backups are not a snapshot: a transaction that ran while they were being "
@@ -82,6 +86,7 @@ internal sealed class RestorePlan(string folder, bool isWholeCluster, bool allow
 
         if (!isWholeCluster) return;
         if (_groups.Count > 0) _remarks.Add(snapshot is null ? NoSnapshot : BackupSet.Describe(snapshot));
+        if (_groups.Keys.Any(static group => group.Type == TableType.Name)) _remarks.Add(HistoryWarning);
         if (others.Count == 0 && _store!.Read(BackupMetadata.RingVersionOf) is not { Ring.Nodes.Length: 1 })
         {
             _remarks.Add("No other node's backup is beside this one, so it was not compared with them. If any is from "

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Commands;
 
@@ -26,6 +28,9 @@ internal static class BucketTypeCommand
         data will not come back, this command reopens such keys with the newest values that the members still have.
         Acknowledged writes may be lost and deleted keys may return. Partitions that have a majority are not changed,
         so a transaction may be kept in part.
+
+        If any partition is reopened, the type's change logs start again. Every table then gets a new stream, and loses
+        its recovery window, even one that a restored backup contains. Table backups and deleted tables are kept.
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It is safe to repeat.
@@ -114,6 +119,7 @@ internal static class BucketTypeCommand
                 throw new CommandFailure(
                     ExitCode.Usage,
                     "Accepting a loss can discard acknowledged writes, and parts of transactions. "
+                    + (parse.GetValue(type) == TableType.Name ? $"{RestorePlan.HistoryWarning} " : "")
                     + "Add --confirm to proceed.");
             var body = new JsonObject { ["type"] = parse.GetValue(type) };
             await Send(session, parse, node, "accept-loss", body, " serves requests on every partition", cancel);

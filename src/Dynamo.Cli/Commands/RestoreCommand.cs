@@ -20,7 +20,7 @@ internal static class RestoreCommand
 
         Use --whole-cluster only when every node is restored. Writes made after the backups are lost, and keys deleted
         after them return. Never use it for one node of a running cluster. A cluster that replicated to another cluster
-        should be refilled from that one, so restoring it requires --force.
+        should be refilled from that one, so restoring it requires --force. Tables lose their recovery windows.
 
         With --whole-cluster, the command reports whether the backups are a snapshot, which has only whole transactions.
         Keep the backups of all nodes in one directory: an older one, such as that of a node that was down, is compared

@@ -34,6 +34,8 @@ public sealed class TableRecoveryTests : TableCopyFixture
         foreach (var node in cluster.Nodes) cluster.Restart(node.Name.Name);
         await cluster.WhenConnected();
         var url = cluster["node1"].Url;
+        var unconfirmed = await ToolRun.Of("bucket-type", "accept-loss", TypedBucket.TableTypeName, "--url", url);
+        Assert.All([output, Exits(2, unconfirmed).Error], static text => Assert.Contains("recovery windows", text));
         await Eventually("the loss is accepted", async () => (await ToolRun.Of(
             "bucket-type", "accept-loss", TypedBucket.TableTypeName, "--confirm", "--url", url)).ExitCode == 0);
         await cluster.Repair();
