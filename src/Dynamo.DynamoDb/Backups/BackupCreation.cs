@@ -37,7 +37,7 @@ internal sealed class BackupCreation(ApiCall call, TableDefinition table, string
     {
         var hold = source.Holds.FirstOrDefault(hold => hold.Id == jobId) ?? throw CopySource.Changed(source);
         var job = await CopySource.Latest(call, source, jobId).ConfigureAwait(false);
-        var created = source.WithoutHistory().WithId(Guid.NewGuid().ToString()) with
+        var created = source.WithoutHistory().WithId(TableRuntime.NewId()) with
         {
             Archived = new ArchiveEntry(ArchiveEntry.IdOf(hold.Since, jobId), backupName, job.RestoredTo, source.Id)
             {

@@ -12,7 +12,7 @@ internal static class CopySource
         ApiCall call, TableDefinition source, Func<TableDefinition, string, Task<TableDefinition>> create,
         string? sharedId = null)
     {
-        var hold = new CopyHold(sharedId ?? Guid.NewGuid().ToString(), call.Time.GetUtcNow());
+        var hold = new CopyHold(sharedId ?? TableRuntime.NewId(), call.Time.GetUtcNow());
         TableDefinition WithHold(TableDefinition table) =>
             table.Holds.Any(other => other.Id == hold.Id) ? table : table with { Holds = table.Holds.Add(hold) };
         var held = source.Archived is null

@@ -59,5 +59,5 @@ internal sealed class ItemBatches(
         });
     }
 
-    private static TransactionToken NewToken() => new(Guid.NewGuid().ToString());
+    private static TransactionToken NewToken() => new(TableRuntime.NewId());
 }

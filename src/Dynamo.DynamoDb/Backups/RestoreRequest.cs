@@ -23,7 +23,7 @@ internal sealed class RestoreRequest
     {
         var settings = (source.Settings with { OnDemandAt = null }).Apply(_settings);
         var inherited = source.Indexes.Where(index => (index.IsLocal ? _local : _global) is null);
-        var table = new TableDefinition(_name, Guid.NewGuid().ToString(), source.PartitionKey, source.SortKey)
+        var table = new TableDefinition(_name, TableRuntime.NewId(), source.PartitionKey, source.SortKey)
         {
             Settings = settings,
             LastIndexId = source.LastIndexId,

@@ -65,7 +65,7 @@ internal sealed class TableCopy
         if (await catalog.Reread(listed).ConfigureAwait(false)
             is not { IsDeleting: false, Filling: { } job } read) return null;
         if (job.IsStarted) await catalog.ListForPurging(read.Id).ConfigureAwait(false);
-        var id = job.IsStarted ? Guid.NewGuid().ToString() : read.Id;
+        var id = job.IsStarted ? TableRuntime.NewId() : read.Id;
         var isOwn = false;
         var started = await catalog.TryChange(read, current =>
         {

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Security.Cryptography;
 using System.Text.Json.Serialization;
 
 namespace Dynamo.DynamoDb;
@@ -29,7 +28,7 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>The logs of earlier generations, which have yet to be deleted.</summary>
     public ImmutableArray<LogId> ObsoleteLogs { get; init; } = [];
 
-    public static LogId NewLog() => new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))), Shards);
+    public static LogId NewLog() => new(TableRuntime.NextUInt64(), Shards);
 
     public StreamDefinition? EnabledStream() => Streams is [.., { DisabledAt: null } last] ? last : null;
 

@@ -117,7 +117,7 @@ internal sealed partial class Catalog
 
         // Two nodes that cancel each other must drift apart.
         if (outcome is Canceled)
-            await Task.Delay(TypePollInterval * Random.Shared.NextDouble(), _clock).ConfigureAwait(false);
+            await Task.Delay(TypePollInterval * TableRuntime.NextDouble(), _clock).ConfigureAwait(false);
         return outcome is Committed or Canceled ? outcome is Committed : throw ApiException.From(outcome);
     }
 }
