@@ -24,6 +24,7 @@ internal sealed class EmbeddedNode : IDisposable
     private readonly Thread _thread;
     private readonly bool _hasLog;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _started = new();
     private List<Action<Instant>> _inbox = [];
     private List<Action<Instant>> _batch = [];
     private ClusterView? _reportedView;
@@ -106,6 +107,7 @@ internal sealed class EmbeddedNode : IDisposable
     /// <summary>The current, immutable view of the cluster.</summary>
     public ClusterView? View { get; private set; }
 
+    /// <summary>Starts the node's thread, and waits until it has loaded the stored membership and properties.</summary>
     public void Start()
     {
         Telemetry.Say(new NodeEvent(
@@ -113,6 +115,7 @@ internal sealed class EmbeddedNode : IDisposable
             ("node", Self), ("version", Build.Version), ("cluster", _node.Founding.ClusterName), ("runtime", "embedded"),
             ("storage", _store.Name), ("partitions", _node.Founding.PartitionCount)));
         _thread.Start();
+        Task.WaitAny(_started.Task, _stopped.Task);
     }
 
     public void Deliver(NodeId from, Message message)
@@ -279,6 +282,7 @@ internal sealed class EmbeddedNode : IDisposable
             for (var count = Interlocked.Exchange(ref _rejectedCount, 0); count > 0; count--)
                 Telemetry.Observe(new Observation.Shed(ShedPlace.Door));
             PublishState();
+            _started.TrySetResult();
         }
     }
 
@@ -313,6 +317,8 @@ internal sealed class EmbeddedNode : IDisposable
         try
         {
             input(_clock.Now);
+            // Other threads must see a change before the response or message that confirms it.
+            View = _node.View;
             ExecuteEffects();
         }
         catch (StoreFailedException)

@@ -78,19 +78,19 @@ internal sealed class PropertyRequests(Gossip gossip, string clusterId, NodeSett
         effects.Reply(id, outcome);
     }
 
-    /// <summary>Merges a peer's entries, and responds with this node's.</summary>
+    /// <summary>Merges a peer's entries, and returns the response with this node's, or null for none.</summary>
     /// <remarks>
-    /// The view with the merged entries is published in the same step, so it is in the mailboxes of this node's state
-    /// machines before any request that the response makes possible.
+    /// Publish the view with the merged entries first, so that it is in the mailboxes of this node's state machines
+    /// before any request that the response makes possible.
     /// </remarks>
-    public void OnSync(NodeId from, PropertySync sync, Effects effects)
+    public PropertySyncReply? OnSync(NodeId from, PropertySync sync, Effects effects)
     {
         Merge(from, sync.Entries, effects);
         // A consistent type is usable here only once its commit has settled. The peer repeats its message.
         var type = TypedBucket.TypeOf(sync.Bucket);
         var rings = Rings();
-        if (rings.CommittedTypes.ContainsKey(type) && !rings.Settled.ConsistentTypes.ContainsKey(type)) return;
-        effects.Send(from, new PropertySyncReply(sync.Id, EntriesFor(sync.Bucket)));
+        if (rings.CommittedTypes.ContainsKey(type) && !rings.Settled.ConsistentTypes.ContainsKey(type)) return null;
+        return new PropertySyncReply(sync.Id, EntriesFor(sync.Bucket));
     }
 
     public void OnReply(NodeId from, PropertySyncReply reply, Effects effects)

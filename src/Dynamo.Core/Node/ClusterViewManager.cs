@@ -121,6 +121,7 @@ internal sealed class ClusterViewManager : INodeMachine
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
+        PropertySyncReply? confirmation = null;
         switch (message.Describe().Destination)
         {
             case MessageRoom.Membership when message is RemoteStatusChanged seen:
@@ -139,7 +140,7 @@ internal sealed class ClusterViewManager : INodeMachine
                 _clocks.OnMessage(from, message, now, effects);
                 break;
             case MessageRoom.Gossip when message is PropertySync sync:
-                _requests.OnSync(from, sync, effects);
+                confirmation = _requests.OnSync(from, sync, effects);
                 break;
             case MessageRoom.Gossip when message is PropertySyncReply reply:
                 _requests.OnReply(from, reply, effects);
@@ -151,6 +152,7 @@ internal sealed class ClusterViewManager : INodeMachine
 
         AdvanceCreations(now, effects);
         Publish(effects);
+        if (confirmation is not null) effects.Send(from, confirmation);
     }
 
     public void OnView(ClusterView view, Instant now, Effects effects)
@@ -302,7 +304,7 @@ internal sealed class ClusterViewManager : INodeMachine
         _clocks.OnMembers(peers);
     }
 
-    // Must be the last action of a step: a later failure would drop the effect that publishes the view.
+    // Nothing that can fail may follow it in a step: that would drop the effect that publishes the view.
     private void Publish(Effects effects)
     {
         UpdatePeers();
