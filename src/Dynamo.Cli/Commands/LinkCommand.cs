@@ -45,6 +45,9 @@ internal static class LinkCommand
         The clusters must have different names, the same number of partitions and the same bucket types, and each bucket
         must have the same n_val, allow_mult and last_write_wins. Both keep their data; keys in both are merged.
 
+        DynamoDB tables, consistent bucket types and buckets with replicate=false are not replicated. The command lists
+        those of both clusters.
+
         Linking clusters that were linked before requires --force, because keys deleted in one cluster since then may
         return from the other. To rule that out, start one of them empty.
 
@@ -73,7 +76,7 @@ internal static class LinkCommand
         {
             using var local = new LinkedClusterClient(node, session.Access(parse));
             await local.QueryAll(cancel);
-            return await Show(session, parse, local, remote.Read(parse), cancel);
+            return await Show(session, parse, local, remote.Read(parse), null, cancel);
         });
         return command;
     }
@@ -104,6 +107,7 @@ internal static class LinkCommand
             if (LinkCompatibility.Differences(localSide, linkName, remoteSide).ToList() is { Count: > 0 } differences)
                 throw new CommandFailure(ExitCode.Failure, string.Join('\n', differences));
 
+            var unreplicated = (await local.ReadUnreplicated(cancel), await remote.ReadUnreplicated(cancel));
             var id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
             // Validate on both sides first: a cluster that was linked even briefly needs --force to link again.
             foreach (var verb in (string[])["check", "add"])
@@ -113,7 +117,7 @@ internal static class LinkCommand
             }
 
             await WaitUntilConnected(local, remote, cancel);
-            return await Show(session, parse, local, access, cancel);
+            return await Show(session, parse, local, access, unreplicated, cancel);
 
             JsonObject Body(string peerName, LinkStatusResponse cluster, string? nodes) => new()
             {
@@ -194,7 +198,9 @@ internal static class LinkCommand
         static bool IsHealthy(LinkedClusterClient side) => side is { Link: { Problem: null, RemoteUnreachable: [] }, Unresponsive: [] };
     }
 
-    private static async Task<int> Show(Session session, ParseResult parse, LinkedClusterClient local, NodeAccess access, CancellationToken cancel)
+    private static async Task<int> Show(
+        Session session, ParseResult parse, LinkedClusterClient local, NodeAccess access,
+        (UnreplicatedData Local, UnreplicatedData Remote)? unreplicated, CancellationToken cancel)
     {
         var (terminal, json) = (session.Terminal, session.WantsJson(parse));
         if (local.Link is not { } link)
@@ -229,7 +235,16 @@ internal static class LinkCommand
         ];
         if (json)
         {
-            terminal.Json(new { Cluster = local.Cluster.Name, Link = link, Back = reverse, Unresponsive = unresponsive, Error = remoteError });
+            terminal.Json(new
+            {
+                Cluster = local.Cluster.Name,
+                Link = link,
+                Back = reverse,
+                Unresponsive = unresponsive,
+                Error = remoteError,
+                Unreplicated = unreplicated?.Local,
+                RemoteUnreplicated = unreplicated?.Remote,
+            });
         }
         else
         {
@@ -244,6 +259,8 @@ internal static class LinkCommand
                 terminal.Text.WriteLine($"Both clusters keep serving requests, and catch up when they reconnect. If {link.Name} is permanently lost, run 'dynamo link remove {link.Name}'.");
             foreach (var (cluster, node) in unresponsive)
                 terminal.Text.WriteLine($"! {cluster}: {node} is unresponsive and may hold writes that have not been replicated.");
+            unreplicated?.Local.Print(terminal.Text, local.Cluster.Name);
+            unreplicated?.Remote.Print(terminal.Text, link.Name);
 
             void Row(string from, string to, LinkDocument? of, bool isPartial) => table.AddRow(
                 Markup.Escape(from), Markup.Escape(to), FormatLag(of, isPartial || of?.PartitionsToCompare > 0),

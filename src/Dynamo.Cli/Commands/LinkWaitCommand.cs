@@ -17,13 +17,16 @@ internal static class LinkWaitCommand
         All nodes of both clusters must be up, and no membership change may be in progress. Writes acknowledged after
         the command started are not covered. To check the other direction, run the command against the remote cluster.
 
+        DynamoDB tables, consistent bucket types and buckets with replicate=false are not replicated, and the command
+        lists them. If there are tables or consistent types, it fails unless you pass --allow-unreplicated.
+
         Examples:
           dynamo link wait
           dynamo link wait --timeout 60 --json
 
         Exit codes:
-          0  verified: every write acknowledged before the command started is stored in the remote cluster
-          1  not verified within the timeout; the output names the nodes and the reasons
+          0  verified: the remote cluster has every write acknowledged before the start, except to the listed data
+          1  not verified within the timeout, or tables or consistent types would stay behind
           3  no node responded at the address
         """;
 
@@ -38,7 +41,11 @@ internal static class LinkWaitCommand
             HelpName = "SECONDS",
             DefaultValueFactory = static _ => DefaultTimeoutSeconds,
         };
-        var command = new DocumentedCommand("wait", Summary, Details) { timeout };
+        var allow = new Option<bool>("--allow-unreplicated")
+        {
+            Description = "Succeed although tables or consistent bucket types stay behind.",
+        };
+        var command = new DocumentedCommand("wait", Summary, Details) { timeout, allow };
         session.Bind(command, async (parse, node, cancel) =>
         {
             var seconds = parse.GetValue(timeout);
@@ -48,25 +55,50 @@ internal static class LinkWaitCommand
             var cluster = await local.Query(cancel);
             var link = cluster.Link ?? throw new CommandFailure(
                 ExitCode.Failure, $"The cluster {cluster.Name} is not linked. See 'dynamo link add --help'.");
-            var pending = await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
+            var unreplicated = await local.ReadUnreplicated(cancel);
+            var pending = IsBlocked() && unreplicated.Error is null
+                ? []
+                : await Wait(local, TimeSpan.FromSeconds(seconds), cancel);
+            // The nodes that store the catalog may have returned during the wait.
+            if (unreplicated.Error is not null && pending.Count == 0)
+                unreplicated = await local.ReadUnreplicated(cancel);
+            var isVerified = pending.Count == 0 && !IsBlocked();
             var terminal = session.Terminal;
             if (session.WantsJson(parse))
             {
-                terminal.Json(
-                    new { Cluster = cluster.Name, Link = link.Name, Verified = pending.Count == 0, Pending = pending });
+                terminal.Json(new
+                {
+                    Cluster = cluster.Name,
+                    Link = link.Name,
+                    Verified = isVerified,
+                    Pending = pending,
+                    Unreplicated = unreplicated,
+                });
+            }
+            else if (isVerified)
+            {
+                var end = unreplicated.Lines().Any() ? ", except those to:" : ".";
+                terminal.Text.WriteLine(
+                    $"{link.Name} has every write that {cluster.Name} acknowledged before this check{end}");
+                foreach (var line in unreplicated.Lines()) terminal.Text.WriteLine(line);
             }
             else if (pending.Count == 0)
             {
-                terminal.Text.WriteLine(
-                    $"{link.Name} has every write that {cluster.Name} acknowledged before this check.");
+                unreplicated.Print(terminal.Error, cluster.Name);
+                terminal.Error.WriteLine(
+                    $"Not verified: a link replicates no tables or consistent types. Move those that {link.Name} needs "
+                    + "with 'dynamo copy', then repeat this command with --allow-unreplicated.");
             }
             else
             {
                 terminal.Error.WriteLine($"Not verified after {seconds} s: {link.Name} may lack acknowledged writes.");
                 foreach (var (name, reason) in pending) terminal.Error.WriteLine($"! {name}: {reason}");
+                unreplicated.Print(terminal.Error, cluster.Name);
             }
 
-            return pending.Count == 0 ? ExitCode.Success : ExitCode.Failure;
+            return isVerified ? ExitCode.Success : ExitCode.Failure;
+
+            bool IsBlocked() => unreplicated.BlocksSwitchOver() && !parse.GetValue(allow);
         });
         return command;
     }

@@ -119,6 +119,10 @@ internal sealed class LinkedClusterClient(NodeClient node, NodeAccess? access) :
         }
     }
 
+    /// <summary>Lists the data that a link does not replicate from a cluster that has been queried.</summary>
+    public Task<UnreplicatedData> ReadUnreplicated(CancellationToken cancel) =>
+        UnreplicatedData.Read(node, Cluster, cancel);
+
     /// <summary>Changes the link in this cluster.</summary>
     public Task Change(string verb, JsonObject body, CancellationToken cancel) => node.Send(HttpMethod.Post, $"{Path}/{verb}", body, cancel);
 

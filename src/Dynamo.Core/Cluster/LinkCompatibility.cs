@@ -99,6 +99,12 @@ internal static class LinkCompatibility
         return descriptions.ToImmutable();
     }
 
+    /// <summary>Returns the keys of <see cref="Of"/> that have replicate=false, apart from some types.</summary>
+    public static IEnumerable<string> Excluded(
+        IReadOnlyDictionary<string, string> descriptions, IEnumerable<string> exceptTypes) => descriptions
+        .Where(static entry => entry.Value == NotReplicated).Select(static entry => entry.Key)
+        .Except(exceptTypes.Select(static type => TypePrefix + type));
+
     // Descriptions are hashed, so they keep the enum's name for a data type. Operators know it by another name.
     private static string Display(string? description) =>
         description?.Split("datatype=") is [var others, var name] && Enum.TryParse<DataKind>(name, out var kind)
