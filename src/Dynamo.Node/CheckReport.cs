@@ -22,18 +22,19 @@ internal static class CheckReport
         http_url = config.HttpPort == 0 ? null : config.AnnouncedHttp(config.HttpPort),
         riak_port = config.RiakPort,
         dynamodb_port = config.DynamoDbPort,
-        has_token = HasToken(config),
+        has_token = config.HasToken,
         remote_host = config.Akka.Host,
         bind_host = config.Akka.BindHost.Length > 0 ? config.Akka.BindHost : config.Akka.Host,
         remote_port = config.Akka.Port,
         has_tls = config.Akka.TlsCertificate.Length > 0,
         has_key = config.Node.ClusterKey.Length > 0,
         exposure = config.Exposure(),
-        http_exposure = HttpOptions.WarningFor(config.HttpHost, HasToken(config), config.HttpCertificate is not null),
+        http_exposure = HttpOptions.WarningFor(config.HttpHost, config.HasToken, config.HttpCertificate is not null),
         riak_exposure = config.RiakPort is { } port
             ? DynamoRiak.PlaintextWarning(port, config.HttpCertificate is not null, config.RiakRequiresTls)
             : "",
         dynamodb_exposure = HostedNode.DynamoDbExposure(config),
+        access_key_warnings = config.AccessKeyWarnings,
         token_file_warnings = config.TokenFileWarnings.Select(static warning => warning.Message),
         certificates = Certificates(config)
             .Select(static c => new { listener = c.Listener, subject = c.Subject, not_after = c.NotAfter.UtcDateTime }),
@@ -59,9 +60,6 @@ internal static class CheckReport
             return new { error = fault.Message };
         }
     }
-
-    private static bool HasToken(NodeConfig config) =>
-        config.HttpToken is not null || config.HttpTokenFile.Length > 0 || config.HttpTokens.Length > 0;
 
     private static IEnumerable<CertificateExpiry> Certificates(NodeConfig config)
     {

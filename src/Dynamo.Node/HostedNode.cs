@@ -153,7 +153,9 @@ public sealed class HostedNode : IAsyncDisposable
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
             Log = new HttpLog(nodeEvent => Actors.Say(nodeEvent)),
         };
-        foreach (var warning in (string[])[_config.Exposure(), options.Warning, DynamoDbExposure(_config)])
+        string[] warnings =
+            [_config.Exposure(), options.Warning, DynamoDbExposure(_config), .. _config.AccessKeyWarnings];
+        foreach (var warning in warnings)
             if (warning.Length > 0) Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.Exposed, "dynamo.node", warning, ("node", Self)));
         foreach (var (file, message, _) in _config.TokenFileWarnings.Where(static warning => warning.IsPipe))
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));

@@ -44,6 +44,37 @@ public sealed class SecurityWarningTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public async Task The_doctor_and_the_node_warn_of_table_limits_that_have_no_effect()
+    {
+        var config = Configure(remoteDays: 365);
+        await File.WriteAllTextAsync(Tokens, "good\n");
+        await File.AppendAllTextAsync(config, """
+
+            reader { secret = s3cret, may = read, tables = ${?DYNAMO_TEST_UNSET} }
+            dynamo.dynamodb.port = 0
+            dynamo.dynamodb.access-keys = [
+              { id = direct, secret = s3cret, may = write, tables = ${?DYNAMO_TEST_UNSET} }
+              ${reader} { id = inherited }
+              ${reader} { id = overridden, tables = [orders] }
+              { id = defaulted, secret = s3cret, may = read, tables = [orders], tables = ${?DYNAMO_TEST_UNSET} }
+              { id = admin, secret = s3cret, may = administer }
+            ]
+            """);
+
+        Assert.Collection(
+            (await Doctor(config))["warn access keys"],
+            static warning => Assert.Contains("\"direct\" may write every table", warning),
+            static warning => Assert.Contains("\"inherited\" may read every table", warning));
+        var withoutToken = await Doctor(config, "dynamo.http.token-file=");
+        Assert.Contains("requires no token", withoutToken["warn access keys"].Last());
+
+        await using var nodes = new NodeProcesses(output, 1) { Config = config };
+        nodes.Start(0, "dynamo.http.token-file=");
+        await Eventually(() => !nodes.Alive.Any() || nodes.Log.Contains("requires no token"));
+        Assert.Contains("may write every table", nodes.Log);
+    }
+
+    [Fact]
     public async Task A_node_requires_StartTLS_starts_without_tokens_and_reports_a_renewed_certificate()
     {
         await File.WriteAllTextAsync(Tokens, "# revoked\n");

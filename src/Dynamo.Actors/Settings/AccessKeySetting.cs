@@ -17,8 +17,23 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
     /// <summary>The table names, or prefixes followed by <c>*</c>, that the permission covers; null for all.</summary>
     public IReadOnlyList<string>? Tables { get; init; }
 
+    /// <summary>Whether the entry's field <c>tables</c> was an optional substitution that is undefined.</summary>
+    internal bool HasUnsetTables { get; init; }
+
     /// <summary>Returns the ID and permission, never the secret.</summary>
     public override string ToString() => $"{Id} may {May}";
+
+    /// <summary>Returns a warning for each way in which the keys' limits to tables have no effect.</summary>
+    internal static IEnumerable<string> Warnings(IReadOnlyList<AccessKeySetting> keys, bool requiresToken)
+    {
+        foreach (var key in keys.Where(static key => key is { HasUnsetTables: true, Tables: null })
+            .DistinctBy(static key => (key.Id, key.May)))
+            yield return $"The access key \"{key.Id}\" may {key.May} every table, because its field 'tables' refers to "
+                + "a variable that is not set. Set the variable, or remove the field.";
+        if (!requiresToken && keys.Any(static key => key.Tables is not null))
+            yield return "Access keys are limited to tables, but the HTTP port requires no token, so any client that "
+                + "reaches it can read and change every table. Set dynamo.http.token-file.";
+    }
 
     /// <summary>Reads the port of the DynamoDB API (null if it is off) and its access keys.</summary>
     internal static (int? Port, List<AccessKeySetting> Keys) Read(
@@ -38,6 +53,7 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
         foreach (var (id, may, secret, file) in TokenSetting.Read(entry, Syntax, reader, errors))
         {
             var tables = TablesOf(entry);
+            var isUnset = reader.UnsetFields.GetValueOrDefault(entry.GetObject())?.Contains("tables") == true;
             var prefix = $"{Key} has the entry \"{id}\"";
             if (!AccessKeyId.IsValid(id))
                 errors.Add($"{prefix}; its id must have {AccessKeyId.Rule}.");
@@ -46,7 +62,7 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
             else if (tables?.FirstOrDefault(static table => !TablePattern.IsValid(table)) is { } invalid)
                 errors.Add($"{prefix} with the table \"{invalid}\", which must be {TablePattern.Rule}.");
             else
-                yield return new AccessKeySetting(id, may, secret, file) { Tables = tables };
+                yield return new AccessKeySetting(id, may, secret, file) { Tables = tables, HasUnsetTables = isUnset };
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed partial class HoconReader(List<string> errors)
     private readonly Stack<string> _includeStack = new();
     private int _charactersLeft = MaxLength;
 
+    /// <summary>Each object's fields that <see cref="ToConfig"/> removed for an undefined <c>${?name}</c>.</summary>
+    public Dictionary<HoconObject, HashSet<string>> UnsetFields { get; } = new(ReferenceEqualityComparer.Instance);
+
     /// <summary>Parses HOCON text and merges it into the configuration.</summary>
     public void Add(HoconSource source) => CollectErrors(() => Add(source, _root, 0));
 
@@ -46,7 +49,7 @@ internal sealed partial class HoconReader(List<string> errors)
     /// <summary>Returns the configuration with all substitutions resolved; null if there were errors.</summary>
     public Config? ToConfig()
     {
-        if (errors.Count == 0) new HoconReferences(_root, errors).Resolve();
+        if (errors.Count == 0) new HoconReferences(_root, errors, UnsetFields).Resolve();
         return errors.Count > 0 ? null : new Config(new HoconRoot(new HoconValue([_root])));
     }
 

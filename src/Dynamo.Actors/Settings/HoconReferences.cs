@@ -22,7 +22,9 @@ internal sealed class HoconReference(string path, bool isOptional, HoconSource s
 /// <summary>Replaces each <c>${...}</c> with the value of the setting or environment variable that it names.</summary>
 /// <param name="root">The whole configuration.</param>
 /// <param name="errors">Receives one message per error.</param>
-internal sealed class HoconReferences(HoconObject root, List<string> errors)
+/// <param name="unset">Receives the fields that are removed because their optional substitution is undefined.</param>
+internal sealed class HoconReferences(
+    HoconObject root, List<string> errors, Dictionary<HoconObject, HashSet<string>> unset)
 {
     // Without limits, a short chain of substitutions that each double the last one would exhaust memory.
     private const int MaxStringLength = 1 << 20;
@@ -43,9 +45,11 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
         {
             Resolve(value);
             // The value was only an optional substitution that is undefined.
-            if (value.Values.Count == 0) group.Items.Remove(name);
+            if (value.Values.Count == 0 && group.Items.Remove(name)) UnsetIn(group).Add(name);
         }
     }
+
+    private HashSet<string> UnsetIn(HoconObject group) => unset.GetValueOrDefault(group) ?? (unset[group] = []);
 
     private void Resolve(HoconValue value)
     {
@@ -155,9 +159,10 @@ internal sealed class HoconReferences(HoconObject root, List<string> errors)
     }
 
     // Merges two objects recursively. The second wins where both have a field.
-    private static HoconObject Merge(HoconObject first, HoconObject second)
+    private HoconObject Merge(HoconObject first, HoconObject second)
     {
         var merged = new HoconObject();
+        unset[merged] = [.. UnsetIn(first), .. UnsetIn(second)];
         foreach (var (name, value) in first.Items) merged.Items[name] = value;
         foreach (var (name, value) in second.Items)
         {

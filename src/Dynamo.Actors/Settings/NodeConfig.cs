@@ -43,6 +43,12 @@ public sealed record NodeConfig
     /// <summary>The access keys of the DynamoDB API. A node that requires a token must have at least one.</summary>
     public ImmutableArray<AccessKeySetting> DynamoDbAccessKeys { get; init; } = [];
 
+    /// <summary>Whether the HTTP port requires a token.</summary>
+    internal bool HasToken => HttpToken is not null || HttpTokenFile.Length > 0 || HttpTokens.Length > 0;
+
+    /// <summary>Warnings about access keys whose limits to tables have no effect.</summary>
+    internal IEnumerable<string> AccessKeyWarnings => AccessKeySetting.Warnings(DynamoDbAccessKeys, HasToken);
+
     /// <summary>Warnings about the content of the token files.</summary>
     internal ImmutableArray<TokenFileWarning> TokenFileWarnings { get; init; } = [];
 
@@ -107,7 +113,7 @@ public sealed record NodeConfig
         if (file is not null) hocon.AddFile(file);
         foreach (var assignment in assignments) hocon.AddAssignment(assignment);
         var config = hocon.ToConfig() ?? throw new ConfigException(errors);
-        var reader = new SettingsReader(config, errors);
+        var reader = new SettingsReader(config, errors) { UnsetFields = hocon.UnsetFields };
         reader.CheckKeys("dynamo", ConfigurationFactory.ParseString(Reference));
         var read = Read(reader, config, errors);
         return errors.Count == 0 ? read! : throw new ConfigException(errors);

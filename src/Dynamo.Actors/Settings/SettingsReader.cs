@@ -14,6 +14,9 @@ internal sealed class SettingsReader(Config config, List<string> errors)
     /// <summary>Warnings about the token files that were read.</summary>
     public List<TokenFileWarning> TokenFileWarnings { get; } = [];
 
+    /// <inheritdoc cref="HoconReader.UnsetFields"/>
+    public Dictionary<HoconObject, HashSet<string>> UnsetFields { get; init; } = [];
+
     /// <summary>Reads a string without surrounding whitespace and quotes, which environment variables often have.</summary>
     public string Text(string key)
     {

@@ -40,6 +40,8 @@ internal static class MachineChecks
         findings.AddRange(OwnerChecks.Of(config));
         if (OpenFiles.Limit is { } files) findings.Add(CheckOpenFiles(files));
         findings.AddRange(CheckExposure(config));
+        findings.AddRange((config["access_key_warnings"] as JsonArray ?? [])
+            .Select(static warning => Finding.Warn("access keys", $"{warning}", "")));
         findings.AddRange((config["token_file_warnings"] as JsonArray ?? [])
             .Select(static warning => Finding.Warn("token file", $"{warning}", "")));
         findings.AddRange(CertificateChecks.Of(config));
