@@ -24,6 +24,18 @@ public static partial class RecordCodec
     /// <summary>Returns whether an encoded record has pending changes or a captured intent.</summary>
     internal static bool IsCaptured(ReadOnlySpan<byte> record) => LogsOf(record) is not null;
 
+    /// <summary>Returns whether an encoded record, or its version metadata, is both captured and deleted.</summary>
+    internal static bool IsCapturedTombstone(ReadOnlySpan<byte> record)
+    {
+        if (!IsCaptured(record)) return false;
+        var from = new WireReader(record);
+        SkipRanges(ref from);
+        if (from.Count(MaxSiblings) != 1) return false;
+        SkipDot(ref from);
+        from.Number();
+        return ReadKind(ref from, out _) is not (Plain or Expiring) && !from.Failed;
+    }
+
     /// <summary>Appends a list of changes.</summary>
     /// <param name="to">The writer.</param>
     /// <param name="changes">The changes.</param>

@@ -90,7 +90,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     /// <remarks>Rows with a corrupt key go to <c>corruptKeys</c>, or are returned as well if that is null.</remarks>
     public IEnumerable<(Key Key, bool Item)> Keys(PartitionId partition, KeyRange range, CorruptKeys? corruptKeys = null) =>
         ScanRecords(partition, range, corruptKeys)
-            .Select(static at => (at.Key, at.Row.Number(2) == (long)RowKind.Deleted));
+            .Select(static at => (at.Key, IsDeleted(at.Row)));
 
     /// <summary>Returns the keys of intact rows that precede a key in its bucket, in descending order.</summary>
     /// <remarks>As in an ascending scan, only an intact row can end the range.</remarks>
@@ -111,9 +111,17 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
             if (previous is not null && key.CompareTo(previous) >= 0)
                 throw new SqliteFailure(SQLitePCL.raw.SQLITE_CORRUPT, "its records are out of order");
             previous = key;
-            yield return (key, rows.Number(2) == (long)RowKind.Deleted);
+            yield return (key, IsDeleted(rows));
         }
     }
+
+    // A tombstone with pending changes has an index term, so its kind does not show that it is deleted.
+    private static bool IsDeleted(Statement scan) => (RowKind)scan.Number(2) switch
+    {
+        RowKind.Deleted => true,
+        RowKind.Indexed => RecordCodec.IsCapturedTombstone(scan.Bytes(6)),
+        _ => false,
+    };
 
     /// <summary>Returns whether a row next to a missing key has a corrupt key, and collects such rows.</summary>
     /// <remarks>A row keeps its place in the B-tree, so a search that its corrupt key misleads ends beside it.</remarks>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -20,6 +21,9 @@ internal sealed class Memtable
     private readonly Dictionary<RecordRow, IndexedRecord> _indexed = [];
     private readonly MemoryIndex _index = new();
     private readonly List<Snapshot> _snapshots = [];
+
+    // Tombstones whose kind is Indexed, because they have pending changes. Listings read the set outside the lock.
+    private ImmutableHashSet<RecordRow> _indexedTombstones = [];
 
     /// <summary>Returns a row's entry, or null if it has none. For the writer thread.</summary>
     public LoggedRow? Find(RecordRow id) => _rows.Find(id);
@@ -46,6 +50,8 @@ internal sealed class Memtable
             }
 
             var replacedTerms = ChangeTerms(id, indexed);
+            if (indexed is not null && RecordCodec.IsCapturedTombstone(body))
+                _indexedTombstones = _indexedTombstones.Add(id);
             replaced?.Segment.RemoveLive(id.Key, replaced.Value.BodyBytes, replacedTerms);
             row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
         }
@@ -88,14 +94,14 @@ internal sealed class Memtable
         CollectKeys(limit, last =>
         {
             var rest = last is null ? range : range with { After = last, Start = last };
-            lock (_lock) return _rows.CopyStartOf(partition, rest).In(partition, rest);
+            lock (_lock) return KeysOf(_rows.CopyStartOf(partition, rest).In(partition, rest));
         });
 
     /// <summary>Returns the keys that precede a key in its bucket, in descending order.</summary>
     public List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, long limit) =>
         CollectKeys(limit, last =>
         {
-            lock (_lock) return _rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before);
+            lock (_lock) return KeysOf(_rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before));
         });
 
     /// <summary>Returns the first records of a range: a full page and one more. A corrupt record is null.</summary>
@@ -157,17 +163,22 @@ internal sealed class Memtable
         }
     }
 
+    private IEnumerable<(Key Key, bool IsDeleted)> KeysOf(IEnumerable<(RecordRow Id, LoggedRow Row)> copy)
+    {
+        var tombstones = _indexedTombstones;
+        return copy.Select(entry => (entry.Id.Key, entry.Row.Size.IsDeleted || tombstones.Contains(entry.Id)));
+    }
+
     // Collects keys from copies of one page each. Only copying needs the lock, so long listings do not delay commits.
     private static List<(Key Key, bool IsDeleted)> CollectKeys(
-        long limit, Func<Key?, IEnumerable<(RecordRow Id, LoggedRow Row)>> pageFollowing)
+        long limit, Func<Key?, IEnumerable<(Key Key, bool IsDeleted)>> pageFollowing)
     {
         List<(Key Key, bool IsDeleted)> keys = [];
         while (keys.Count < limit)
         {
             var count = keys.Count;
             keys.AddRange(pageFollowing(count == 0 ? null : keys[^1].Key)
-                .Take((int)Math.Min(limit - count, int.MaxValue))
-                .Select(static entry => (entry.Id.Key, entry.Row.Size.IsDeleted)));
+                .Take((int)Math.Min(limit - count, int.MaxValue)));
             if (keys.Count == count) break;
         }
 
@@ -178,6 +189,7 @@ internal sealed class Memtable
     private int ChangeTerms(RecordRow id, IndexedRecord? record)
     {
         var before = _indexed.Remove(id, out var replaced) ? replaced.Terms : [];
+        if (before.Count > 0) _indexedTombstones = _indexedTombstones.Remove(id);
         if (record is not null) _indexed.Add(id, record);
         if (record is not null || before.Count > 0) _index.Change(id.Partition, id.Key, before, record?.Terms ?? []);
         return before.Count;
