@@ -111,6 +111,7 @@ internal sealed class EmbeddedNodePort(
         {
             Store = StoreInfo.Of(node.Store) with { IsRefilling = NodeData.IsRefilling(view, node.Store) },
             DiskFree = DiskSpace.FreeFor(node.Store),
+            IsDiskLow = DiskSpace.IsLow(node.Store),
             Absence = view?.Rings?.Absence ?? "",
             ClockDoubt = view?.Clock.Doubt ?? "",
             Asking = view?.Rings is { IsAsking: true } ? RingState.AskingSentence(self) : "",

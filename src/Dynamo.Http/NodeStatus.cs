@@ -40,6 +40,9 @@ public sealed record NodeStatus(
     /// <summary>Free bytes on the data disk; null for in-memory storage or if unknown.</summary>
     public long? DiskFree { get; init; }
 
+    /// <summary>Whether the store has reached its disk reserve.</summary>
+    internal bool IsDiskLow { get; init; }
+
     /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
     internal string? EncryptionKeyId { get; init; }
 

@@ -76,6 +76,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
         {
             Store = StoreInfo.Of(store) with { IsRefilling = NodeData.IsRefilling(view, store) },
             DiskFree = DiskSpace.FreeFor(store),
+            IsDiskLow = DiskSpace.IsLow(store),
             EncryptionKeyId = (store as SqliteEngine)?.EncryptionKeyId,
             EncryptionWarning = (store as SqliteEngine)?.EncryptionWarning,
             Refused = node.Refused,

@@ -7,11 +7,24 @@ namespace Dynamo.Storage;
 public static class DiskSpace
 {
     /// <summary>Returns the bytes available to this process on a directory's disk, or null if unknown.</summary>
-    public static long? Free(string folder)
+    public static long? Free(string folder) => Measure(folder, static disk => disk.AvailableFreeSpace);
+
+    /// <summary>Returns the size in bytes of a store's reserve, or 0 if it has none.</summary>
+    internal static long ReserveOf(SqliteOptions options) =>
+        options.ReserveBytes ?? DefaultReserve(Measure(options.Folder, static disk => disk.TotalSize) ?? 0);
+
+    /// <summary>Returns the default of <see cref="SqliteOptions.ReserveBytes"/> for a disk's size.</summary>
+    internal static long DefaultReserve(long diskBytes) =>
+        Math.Min(Math.Clamp(diskBytes / 20, 128 << 20, 1 << 30), diskBytes / 4);
+
+    /// <summary>Returns whether an engine has reached its reserve.</summary>
+    internal static bool IsLow(IStorageEngine engine) => (engine as IDiskReserve)?.MeasureHeadroom() < 0;
+
+    private static long? Measure(string folder, Func<DriveInfo, long> quantity)
     {
         try
         {
-            return new DriveInfo(Path.GetFullPath(folder)).AvailableFreeSpace;
+            return quantity(new DriveInfo(Path.GetFullPath(folder)));
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {

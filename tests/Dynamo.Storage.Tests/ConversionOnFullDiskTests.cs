@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Dynamo.Core;
 using static Dynamo.Storage.Tests.Engines;
 using static Dynamo.Storage.Tests.Samples;
@@ -92,24 +91,4 @@ public sealed class ConversionOnFullDiskTests : IDisposable
     }
 
     private static StoredRecord Large() => StoredBytes(1, new byte[ValueBytes]);
-
-    /// <summary>A test that is skipped unless this process may mount a tmpfs.</summary>
-    [AttributeUsage(AttributeTargets.Method)]
-    private sealed class TmpfsFactAttribute : FactAttribute
-    {
-        public TmpfsFactAttribute()
-        {
-            using var probe = new TempFolder();
-            var canMount = OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess
-                && Run("mount", "-t", "tmpfs", "dynamo-test", probe.Path) && Run("umount", probe.Path);
-            Skip = canMount ? null : "Needs root on Linux, to mount a tmpfs.";
-        }
-
-        public static bool Run(string program, params string[] arguments)
-        {
-            using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-            process.WaitForExit();
-            return process.ExitCode == 0;
-        }
-    }
 }

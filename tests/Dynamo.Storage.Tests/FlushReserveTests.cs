@@ -1,3 +1,4 @@
+using Dynamo.Core;
 using static Dynamo.Storage.Tests.Engines;
 using static Dynamo.Storage.Tests.Samples;
 
@@ -13,10 +14,41 @@ public sealed class FlushReserveTests : IDisposable
 
     private long LogBytes => RedoFile.PathsOf(_folder.Database).Where(File.Exists).Sum(path => new FileInfo(path).Length);
 
-    private SqliteOptions Options =>
-        _folder.Options with { FreeBytes = _ => Free, FlushAfterIdle = TimeSpan.FromDays(1), CheckpointPages = 1000 };
+    private SqliteOptions Options => _folder.Options with
+    {
+        FreeBytes = _ => Free,
+        ReserveBytes = 0,
+        FlushAfterIdle = TimeSpan.FromDays(1),
+        CheckpointPages = 1000,
+    };
 
     public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Deletes_restore_the_headroom_although_the_file_does_not_shrink()
+    {
+        const long reserve = 30 << 20;
+        using var engine = SqliteEngine.Open(Options with { ReserveBytes = reserve });
+        var rows = 0;
+        Assert.False(DiskSpace.IsLow(engine));
+        while (rows < 6000)
+            engine.Store([.. Enumerable.Range(0, 100).Select(_ => Put(KeyOf(rows++), StoredBytes(1, new byte[3000])))]);
+        Assert.True(DiskSpace.IsLow(engine));
+
+        foreach (var batch in Enumerable.Range(0, rows).Chunk(100))
+            engine.Store([.. batch.Select(static i => new StoreChange.RemoveRecord(P0, KeyOf(i)))]);
+
+        Assert.InRange(Free, 0, reserve);
+        Assert.False(DiskSpace.IsLow(engine));
+    }
+
+    [Theory]
+    [InlineData(64, 16)]
+    [InlineData(1000, 128)]
+    [InlineData(10_000, 500)]
+    [InlineData(1_000_000, 1024)]
+    public void The_default_reserve_depends_on_the_disk(long diskMegabytes, long reserveMegabytes) =>
+        Assert.Equal(reserveMegabytes << 20, DiskSpace.DefaultReserve(diskMegabytes << 20));
 
     [Fact]
     public void Overwrites_do_not_fill_the_disk_with_the_log()

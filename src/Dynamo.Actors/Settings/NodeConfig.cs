@@ -282,6 +282,7 @@ public sealed record NodeConfig
             MaxWrites = (int)reader.Number("dynamo.storage.buffer.max-writes", 1, 32_768),
             MaxBytes = reader.Size("dynamo.storage.buffer.max-bytes", 64 << 10, 128 << 20),
         };
+        var reserve = reader.SizeOrAuto("dynamo.storage.reserve", 0, 1L << 40, auto: -1);
         return new SqliteOptions
         {
             Folder = reader.Required("dynamo.storage.folder").Length == 0 ? "" : reader.File("dynamo.storage.folder"),
@@ -290,6 +291,7 @@ public sealed record NodeConfig
             RowCacheBytes = reader.SizeOrAuto(
                 "dynamo.storage.row-cache", 0, 64L << 30, SqliteOptions.RowCacheFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)),
             RedoLogBytes = reader.Size("dynamo.storage.redo-log", 0, 2L << 30),
+            ReserveBytes = reserve < 0 ? null : reserve,
             MaxBatch = (int)reader.Number("dynamo.storage.max-batch", 1, 100_000),
             Buffer = isBuffered ? buffer : null,
         };

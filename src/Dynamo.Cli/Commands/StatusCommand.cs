@@ -207,7 +207,10 @@ internal static class StatusActions
             {
                 if (Text(storage["error"]) is { Length: > 0 } error)
                     actions.Add($"{member.Name} cannot use its storage: {error} Free up or replace its disk; the other replicas keep the writes that it misses.");
-                if (Number(storage["disk_free_bytes"]) is { } free && free < LowFreeBytes)
+                if (storage["reserve_reached"] is not null)
+                    actions.Add($"{member.Name} has reached its disk reserve, so writes that need it are rejected. "
+                        + "Delete data or table history, or enlarge the disk; see docs/operations/disk-space.md.");
+                else if (Number(storage["disk_free_bytes"]) is { } free && free < LowFreeBytes)
                     actions.Add($"{member.Name} has {free >> 20} MiB of disk left. Enlarge the disk, or add a node.");
             }
 

@@ -20,6 +20,7 @@ internal static class TableType
     /// <summary>The sorted bucket of the ids of deleted tables whose items have yet to be purged.</summary>
     public static readonly string DeletedBucket = SortedBucket.Name(Name, "deleted");
 
+    private const int GuidLength = 36;
     private const string PartitionKey = "tables";
     private static readonly string Prefix = TypedBucket.OfType(Name);
 
@@ -28,6 +29,9 @@ internal static class TableType
 
     /// <summary>Returns whether an encoded name is that of the type, or of one of its buckets.</summary>
     public static bool Contains(string bucket) => TypedBucket.IsOf(bucket, Prefix);
+
+    /// <summary>Returns whether a bucket of the type has no items. Those that do are named after a GUID.</summary>
+    public static bool IsMetadata(string bucket) => Contains(bucket) && BucketScope.NameOf(bucket).Length != GuidLength;
 
     /// <summary>Returns the sorted bucket of a table's items.</summary>
     public static string BucketOf(string tableId) => SortedBucket.Name(Name, tableId);

@@ -45,6 +45,7 @@ public sealed class Coordinator : INodeMachine
         };
         Admission = new AdmissionControl(settings);
         Background = new BackgroundPace(settings);
+        LowDisks = new LowDisks(self, null);
         _nextId = entropy >> 16;
         _tickets = new IncrementTickets(new Prng(entropy).Next());
     }
@@ -67,12 +68,15 @@ public sealed class Coordinator : INodeMachine
     /// <summary>A function that returns the number of writes queued in the node's store.</summary>
     public Func<int> Backlog { private get; init; } = static () => 0;
 
+    /// <summary>The nodes that have reached their disk reserve.</summary>
+    internal LowDisks LowDisks { private get; init; }
+
     /// <summary>Supplies the context codec of a remote cluster that has not sent its keys yet.</summary>
     internal Func<ClusterLink, ContextCodec> LoadRemoteCodec { private get; init; } = static link => ContextCodec.For(link.ClusterId);
 
     /// <summary>The time at which to call <see cref="OnTime"/>. An earlier call does nothing.</summary>
     public Instant Deadline => Instant.Min(
-        Instant.Min(Background.Deadline, _drain?.Deadline ?? Instant.Never),
+        Instant.Min(Instant.Min(Background.Deadline, LowDisks.Deadline), _drain?.Deadline ?? Instant.Never),
         _deadlines.TryPeek(out _, out var deadline) ? deadline : Instant.Never);
 
     /// <summary>Whether, after <see cref="BeginDrain"/>, the node can stop without interrupting a request.</summary>
@@ -94,6 +98,7 @@ public sealed class Coordinator : INodeMachine
         _node.Contexts = _remoteCodec is { } remote ? _localCodec.AlsoAccepting(remote) : _localCodec;
         MarkEarlierRequests(view.Rings?.Stamp ?? 0);
         ReportEnded(effects);
+        LowDisks.OnView(view, now, effects);
         StartHeld(now, effects);
         foreach (var request in _inFlight.Values.ToArray())
         {
@@ -146,6 +151,9 @@ public sealed class Coordinator : INodeMachine
             case VoterLoad load:
                 Background.Limit = load.BackgroundShare;
                 break;
+            case DiskNotice disk:
+                LowDisks.OnNotice(from, disk, now);
+                break;
             case NodeStopping notice:
                 _node.Tickets.SetSession(from, 0);
                 _node.Voters.OnStopping(from, now);
@@ -191,6 +199,7 @@ public sealed class Coordinator : INodeMachine
     public void OnTime(Instant now, Effects effects)
     {
         Background.OnTime(now);
+        LowDisks.OnTime(View!, now, effects);
         _drain?.OnTime(View!, now, effects);
         while (_deadlines.TryPeek(out var id, out var deadline) && deadline <= now)
         {
@@ -350,7 +359,11 @@ public sealed class Coordinator : INodeMachine
     {
         var requested = UpdateRequest.Read(received);
         var request = CreateInFlight(requested, origin);
-        if ((_drain is null ? Validate(requested) : new NotReady($"{_self} is stopping.")) is { } rejection)
+        var rejection = _drain is null ? Validate(requested) : new NotReady($"{_self} is stopping.");
+        // The sender of a forwarded put has checked the disks, and would store hints after a rejection.
+        if (origin.ReplyTo.IsOwnClient || requested is MergeRequest)
+            rejection ??= LowDisks.Reject(requested, View!, now);
+        if (rejection is not null)
         {
             Respond(request, rejection, now, effects);
             return;

@@ -76,6 +76,7 @@ internal static class MessageTable
         VoterRestarted or PeerDisconnected or BeginDrain or RecoverRow or VoterLoad => new(NodeLocal, 0, To.Coordinator),
         NodeStopping => new(Tag.NodeStopping, 7, To.Coordinator),
         NodeStoppingReply => new(Tag.NodeStoppingReply, 7, To.Coordinator),
+        DiskNotice => new(Tag.DiskNotice, DiskNotice.Level, To.Coordinator),
 
         // Listings and secondary indexes.
         ListPage => new(Tag.ListPage, 0, To.Lister, Request),

@@ -98,6 +98,7 @@ internal enum MessageTag : byte
     PropertySyncReply = 201,
     NodeStopping = 210,
     NodeStoppingReply = 211,
+    DiskNotice = 212,
     RangeCheck = 220,
     RangeCheckReply = 221,
     PublishChanges = 240,

@@ -227,6 +227,9 @@ public static partial class WireCodec
             case NodeStoppingReply m:
                 to.Bool(m.HasCalls);
                 break;
+            case DiskNotice m:
+                to.Bool(m.IsLow);
+                break;
             case TreeDoubt m:
                 Partition(to, m.Partition);
                 break;
@@ -352,6 +355,7 @@ public static partial class WireCodec
             MessageTag.FenceIs => new FenceIs(Fence(ref from)),
             MessageTag.NodeStopping => new NodeStopping(from.Bool()),
             MessageTag.NodeStoppingReply => new NodeStoppingReply(from.Bool()),
+            MessageTag.DiskNotice => new DiskNotice(from.Bool()),
             MessageTag.TreeDoubt => new TreeDoubt(Partition(ref from)),
             var other when IsConsensus(other) => ReadConsensus(other, ref from),
             _ => null,

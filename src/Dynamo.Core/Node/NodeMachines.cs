@@ -35,8 +35,12 @@ internal sealed class NodeMachines(
         return manager;
     }
 
-    public Coordinator CreateCoordinator(ContextCodec contexts) =>
-        new(self, settings, contexts, entropy()) { Backlog = () => store.Backlog, LoadRemoteCodec = link => RemoteContextKeys.Load(store, link) };
+    public Coordinator CreateCoordinator(ContextCodec contexts) => new(self, settings, contexts, entropy())
+    {
+        Backlog = () => store.Backlog,
+        LowDisks = new LowDisks(self, store as IDiskReserve),
+        LoadRemoteCodec = link => RemoteContextKeys.Load(store, link),
+    };
 
     public Replica CreateReplica(PartitionId partition) => new(self, partition, store, settings, entropy()) { LatestView = View };
 

@@ -63,6 +63,7 @@ internal static class AdminEndpoints
             json.WriteString("engine", status.Engine);
             json.WriteString("error", status.StorageError);
             if (status.DiskFree is { } free) json.WriteNumber("disk_free_bytes", free);
+            if (status.IsDiskLow) json.WriteBoolean("reserve_reached", true);
             if (status.EncryptionKeyId is { } keyId) json.WriteString("encryption_key_id", keyId);
             if (status.EncryptionWarning is { } warning) json.WriteString("encryption_warning", warning);
             json.WriteEndObject();

@@ -48,6 +48,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
 
     private SqliteEngine(SqliteOptions options, FolderLock? folderLock, ReloadableFile<OperatorKeys>? keyFile)
     {
+        Options = options;
         _lock = folderLock;
         _key = options.DataKey;
         _isBuffered = options.Buffer is not null;
@@ -78,6 +79,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         if (keyFile is not null) _rotation = new KeyRotation(keyFile, _key!, options);
         OpenStores.Add(_path, _writer, _key);
     }
+
+    internal SqliteOptions Options { get; }
 
     /// <summary>The data directory.</summary>
     public string Folder => Path.GetDirectoryName(_path)!;

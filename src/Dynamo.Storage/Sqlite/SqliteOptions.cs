@@ -44,6 +44,10 @@ public sealed record SqliteOptions
     /// <remarks>A larger log saves disk writes, but needs more memory and prolongs a stop or a recovery.</remarks>
     public long RedoLogBytes { get; init; } = 256 << 20;
 
+    /// <summary>The disk space in bytes that a node keeps for reads, deletes and metadata; 0 for none.</summary>
+    /// <remarks>The default, null, is 5% of the disk, from 128 MiB to 1 GiB, but at most a quarter of it.</remarks>
+    public long? ReserveBytes { get; init; }
+
     /// <summary>The maximum number of writes in one transaction, 1 or more. Default: 512.</summary>
     public int MaxBatch { get; init; } = 512;
 
@@ -137,6 +141,7 @@ public sealed record SqliteOptions
         Require(CacheBytes >= 64 << 10, $"The storage cache is {CacheBytes} bytes; at least 65536 are needed.");
         Require(RowCacheBytes >= 0, $"The storage row cache is {RowCacheBytes} bytes; it must be 0 or more.");
         Require(RedoLogBytes is >= 0 and <= 2L << 30, $"The storage redo log is {RedoLogBytes} bytes; it must be 0 to 2 GiB.");
+        Require(ReserveBytes is null or >= 0, $"The storage reserve is {ReserveBytes} bytes; it must be 0 or more.");
         Require(MaxBatch >= 1, $"The storage batch is {MaxBatch} writes; it must be 1 or more.");
         Require(MaxQueued >= 1, $"The storage queue is {MaxQueued} writes; it must be 1 or more.");
         Require(MaxQueuedBytes >= 1, $"The storage queue is {MaxQueuedBytes} bytes; it must be 1 or more.");

@@ -70,7 +70,7 @@ public class WireTagTests
             + " PageGet=185 PageMatch=186"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
-            + " NodeStopping=210 NodeStoppingReply=211 RangeCheck=220 RangeCheckReply=221"
+            + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
             + " PublishChanges=240 EncryptionGet=251 EncryptionGetReply=252",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"

@@ -57,6 +57,7 @@ internal static class WireCases
         .. AnyConsensus.Messages,
         r => new NodeStopping(r.Chance(0.5)),
         r => new NodeStoppingReply(r.Chance(0.5)),
+        r => new DiskNotice(r.Chance(0.5)),
         r => new ClockAsk(new Instant(r.Below(1 << 30))),
         r => new ClockIs(new Instant(r.Below(1 << 30)), new Instant(r.Below(1 << 30))),
         r => new ListPage(Any.Id(r), Any.Many(r, 5, Any.Partition), MaybeBucket(r), MaybeKey(r)),

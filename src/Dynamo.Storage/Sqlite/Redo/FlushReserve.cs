@@ -47,9 +47,11 @@ internal sealed class FlushReserve(RedoLog log, SqliteOptions options)
         var needed = (DatabaseBytesPerLoggedByte * (log.LiveBytes + batch.Sum(BytesOf)))
             + ((long)options.CheckpointPages * PageBytes);
         if (free < needed) return DiskRoom.Critical;
-        // The second half is for the writes that arrive during a background flush.
-        if (free < 2 * needed) return DiskRoom.Short;
-        if (free < (2 * needed) + PlentyBytes) return DiskRoom.Tight;
+        // The margin is for the writes that arrive during a background flush. It covers the store's reserve too, near
+        // which the log would hide both the space that writes take and the space that deletes free.
+        var wanted = needed + Math.Max(needed, DiskSpace.ReserveOf(options));
+        if (free < wanted) return DiskRoom.Short;
+        if (free < wanted + PlentyBytes) return DiskRoom.Tight;
         _plentyUntil = now + MeasurementMilliseconds;
         return DiskRoom.Plenty;
     }
