@@ -1,13 +1,16 @@
-// The tab that restores a table to a point in time, or deletes it, and the card that restores a deleted table.
+// The tab that restores a table to a point in time, or deletes it, and the view of a name whose table is deleted.
 import { $, announce, h } from "./dom.js";
+import { backupsCard, isDeletedTable, openRestored } from "./backups.js";
 import { call, timeOf } from "./dynamodb.js";
 import { actionForm, card, disableRow, field, submit, textInput } from "./forms.js";
 
 export function recoveryTab(page) {
   const content = h("div");
+  const backups = backupsCard(page, `${page.name}-restored`);
   let wasEnabled;
 
   function update() {
+    backups.update();
     const isEnabled = page.recovery ? page.recovery.PointInTimeRecoveryStatus === "ENABLED" : wasEnabled ?? false;
     if (isEnabled === wasEnabled) return;
     wasEnabled = isEnabled;
@@ -20,13 +23,24 @@ export function recoveryTab(page) {
 
   return {
     update,
-    element: h("div", { class: "halves" }, card("restore", "Restore to a point in time", content), card("delete-table", "Delete the table", deleteForm(page))),
+    element: h("div", { class: "cards" },
+      h("div", { class: "halves" }, card("restore", "Restore to a point in time", content), card("delete-table", "Delete the table", deleteForm(page))),
+      backups.element),
   };
 }
 
-// backup is the SYSTEM backup that a table leaves if it is deleted with recovery enabled.
-export const deletedTableCard = (page, backup) => card("restore", "Restore to a point in time", restoreForm(page, page.name,
-  `The table was deleted at ${timeOf(backup.BackupCreationDateTime)}, and can be restored until ${timeOf(backup.BackupExpiryDateTime)}.`));
+export function deletedTableView(page) {
+  const backups = backupsCard(page, page.name);
+  const deleted = page.backups.filter(isDeletedTable);
+  const note = deleted.length === 1
+    ? `The table was deleted at ${timeOf(deleted[0].BackupCreationDateTime)}, and can be restored until ${timeOf(deleted[0].BackupExpiryDateTime)}.`
+    : "Several tables have had this name. The time selects the one that existed then.";
+  return {
+    update: backups.update,
+    element: h("div", { class: "cards" }, backups.element,
+      deleted.length > 0 && card("restore", "Restore to a point in time", restoreForm(page, page.name, note, deleted.length > 1))),
+  };
+}
 
 async function setRecovery(page, PointInTimeRecoveryEnabled) {
   await call("UpdateContinuousBackups", { TableName: page.name, PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled } });
@@ -39,16 +53,14 @@ const enableForm = (page) => actionForm("enable-recovery", () => setRecovery(pag
 
 const disableForm = (page) => disableRow("disable-recovery", "recovery", "This discards the recovery window.", () => setRecovery(page, false));
 
-function restoreForm(page, defaultName, note) {
+function restoreForm(page, defaultName, note, needsTime = false) {
   const target = textInput({ id: "restore-name", required: true, value: defaultName });
-  const time = textInput({ id: "restore-time", placeholder: "empty for the latest time" });
+  const time = textInput({ id: "restore-time", required: needsTime, placeholder: !needsTime && "empty for the latest time" });
   const restore = async () => {
     const name = target.value.trim();
     const when = time.value.trim() === "" ? { UseLatestRestorableTime: true } : { RestoreDateTime: parseTime(time.value.trim()) };
     await call("RestoreTableToPointInTime", { SourceTableName: page.name, TargetTableName: name, ...when });
-    announce(`The table ${name} is being restored.`);
-    if (name === page.name) await page.refresh();
-    else location.hash = `#tables/${name}`;
+    await openRestored(page, name);
   };
   return actionForm("restore", restore, h("p", null, note),
     h("div", { class: "pair" }, field("Name of the new table", target), field("Time in UTC (YYYY-MM-DD hh:mm:ss)", time)),

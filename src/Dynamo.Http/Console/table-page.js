@@ -1,10 +1,11 @@
 // The page of one table: its definition, and tabs for its items, PartiQL, its stream, and restoring or deleting it.
 import { $, h, show, table as grid } from "./dom.js";
+import { listBackups } from "./backups.js";
 import { call, indexesOf, keysOf, streamViews, timeOf, typeNames } from "./dynamodb.js";
 import { bytes, count } from "./format.js";
 import { card, statusChip } from "./forms.js";
 import { itemsTab, statementTab } from "./queries.js";
-import { deletedTableCard, recoveryTab } from "./recovery.js";
+import { deletedTableView, recoveryTab } from "./recovery.js";
 import { streamTab } from "./stream.js";
 
 const REFRESH_MS = 10000;
@@ -20,7 +21,10 @@ export class TablePage {
   table = null;
   ttl = null;
   recovery = null;
+  // The backups and deleted tables with this name.
+  backups = [];
   isClosed = false;
+  #deletedView = null;
   #tab = "";
   #contentId = null;
   #opened = new Map();
@@ -69,30 +73,35 @@ export class TablePage {
     const id = ++this.#lastRefresh;
     const isCurrent = () => id === this.#lastRefresh && !this.isClosed;
     this.#dueAt = Infinity;
+    const listing = listBackups(this.name).catch(() => this.backups);
     try {
       const named = { TableName: this.name };
       const { Table } = await call("DescribeTable", named);
       // The items can be browsed even if these fail, as they may during an upgrade.
-      const [ttl, backups] = await Promise.all(["DescribeTimeToLive", "DescribeContinuousBackups"].map((operation) => call(operation, named).catch(() => null)));
+      const [ttl, continuous] = await Promise.all(["DescribeTimeToLive", "DescribeContinuousBackups"].map((operation) => call(operation, named).catch(() => null)));
+      const backups = await listing;
       if (!isCurrent()) return;
+      this.backups = backups;
       this.#showContentOf(Table.TableId);
       this.table = Table;
       this.ttl = ttl?.TimeToLiveDescription;
-      this.recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
+      this.recovery = continuous?.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
       this.#dueAt = isChanging(this) ? 0 : performance.now() + REFRESH_MS;
       show(this.#summary, Table.RestoreSummary?.RestoreInProgress && restoreBanner(Table.RestoreSummary), facts(this), indexes(Table));
       this.openTab(this.#tab);
     } catch (error) {
       const isMissing = error.code === "ResourceNotFoundException";
-      const backups = isMissing && await call("ListBackups", { TableName: this.name, BackupType: "SYSTEM" }).catch(() => null);
+      const backups = isMissing ? await listing : [];
       if (!isCurrent()) return;
       this.#dueAt = 0;
       show(this.#summary, h("p", { class: "wrong", role: "alert" }, isMissing ? "There is no such table." : `The table cannot be read: ${error.message}`));
-      // Several deleted tables can have had the name. They are listed oldest first.
-      const backup = backups?.BackupSummaries?.at(-1);
-      if (!backup) return;
+      if (backups.length === 0) return;
       this.table = null;
-      this.#showContentOf(backup.BackupArn, deletedTableCard(this, backup));
+      this.backups = backups;
+      const contentId = backups.map((backup) => backup.BackupArn).join();
+      if (contentId !== this.#contentId) this.#deletedView = deletedTableView(this);
+      this.#showContentOf(contentId, this.#deletedView.element);
+      this.#deletedView.update();
       this.openTab(this.#tab);
     }
   }

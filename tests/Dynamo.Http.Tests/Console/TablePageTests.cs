@@ -268,6 +268,36 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         Assert.Empty(page.Errors);
     }
 
+    [BrowserFact]
+    public async Task The_tables_that_have_had_a_name_are_listed_and_the_chosen_one_is_restored()
+    {
+        const string stream = "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'KEYS_ONLY'},";
+        foreach (var isOriginal in (bool[])[true, false])
+        {
+            await tables.Create("stock", stream);
+            await tables.Call(
+                "UpdateContinuousBackups", "stock",
+                "'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':true}");
+            if (isOriginal) await tables.Put("stock", "bolts", "'n':{'N':'1'}");
+            await tables.Call("DeleteTable", "stock");
+        }
+
+        await tables.Create("stock", stream);
+        var page = await Open();
+        await page.Go(tables.Node.Url, "tables/stock/recovery");
+        await Expect(Column(page, "backups", 4)).ToHaveTextAsync(["1", "0"]);
+        await Press(page, "Restore the selection");
+        await Expect(page["restore-backup-wrong"]).ToContainTextAsync("Choose");
+        await page["backups"].GetByRole(AriaRole.Radio).First.CheckAsync();
+        await Inspect(page, "table-backups");
+
+        await Press(page, "Restore the selection");
+
+        await Expect(page["head-table"]).ToHaveTextAsync("stock-restored");
+        await Expect(page["items"]).ToContainTextAsync("bolts");
+        Assert.Empty(page.Errors);
+    }
+
     private static async Task FillSchema(ILocator row, string name, string hashKey, string sortKey, string sortType)
     {
         await row.Locator("[name=name]").FillAsync(name);
