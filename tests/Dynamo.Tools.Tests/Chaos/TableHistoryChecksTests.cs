@@ -13,7 +13,7 @@ public class TableHistoryChecksTests
 
     private static readonly RestorePoint Histories = new(
         [Transfer(1, 10 * Second), Transfer(2, 20 * Second)],
-        [new() { Id = 1, Key = "p5", Action = RegisterAction.Put, Began = 30 * Second }],
+        [Write(1, RegisterAction.Put, 30 * Second), Write(2, RegisterAction.Delete, 50 * Second)],
         [new(0, RegisterOutcome.Ok, 1, 1, 40 * Second, 41 * Second)]);
 
     [Theory]
@@ -45,13 +45,29 @@ public class TableHistoryChecksTests
     }
 
     [Fact]
-    public void A_restore_must_have_whole_transfers_and_all_but_the_latest()
+    public void A_restore_must_have_whole_transfers()
     {
         SdkItem[] first = [Account("a", 1, -5), Account("b", 1, 5)];
 
-        Assert.Empty(Check(first, 25));
-        Assert.Contains("total of -2", Assert.Single(Check([Account("a", 2, -7), first[1]], 25)));
-        Assert.Contains("lacks a transfer", Assert.Single(Check(first, 90)));
+        Assert.Empty(Check(first, 21));
+        Assert.Contains("total of -2", Assert.Single(Check([Account("a", 2, -7), first[1]], 21)));
+    }
+
+    [Fact]
+    public void A_restore_must_have_every_acknowledged_write_of_any_client()
+    {
+        SdkItem[] accounts = [Account("a", 2, -5), Account("b", 2, 5)];
+        var item = ChaosTable.ItemOf("p5", 1);
+        var hot = new SdkItem(ChaosTable.KeyOf("hot")) { [HotItemClients.Total] = ChaosTable.Number(1) };
+        (SdkItem[] Table, long Ended)[] states =
+            [([], 11), (accounts, 31), ([.. accounts, item], 41), ([.. accounts, item, hot], 51)];
+        foreach (var (table, ended) in states)
+        {
+            Assert.Empty(Check(table, ended));
+            Assert.Contains("lacks 1 acknowledged", Assert.Single(Check(table, ended + 1)));
+        }
+
+        Assert.Empty(Check([.. accounts, hot], 60));
     }
 
     [Fact]
@@ -61,14 +77,23 @@ public class TableHistoryChecksTests
         (SdkItem Item, long Began)[] writes = [(Account("a", 2, 0), 20), (ChaosTable.ItemOf("p5", 1), 30), (hot, 40)];
         foreach (var (item, began) in writes)
         {
-            Assert.Empty(Check([item], began));
-            Assert.Contains("began later", Assert.Single(Check([item], began - 1)));
-            Assert.Empty(Histories.Check([item], (began - 1) * Second, tolerance: Second));
+            Assert.Empty(Histories.Check([item], 0, began * Second));
+            Assert.Contains("began later", Assert.Single(Histories.Check([item], 0, (began - 1) * Second)));
         }
     }
 
     private static IEnumerable<string> Check(SdkItem[] table, long seconds) =>
-        Histories.Check(table, seconds * Second, tolerance: 0);
+        Histories.Check(table, seconds * Second, seconds * Second);
+
+    private static RegisterOperation Write(long id, RegisterAction action, long began) => new()
+    {
+        Id = id,
+        Key = "p5",
+        Action = action,
+        Began = began,
+        Ended = began + Second,
+        Outcome = RegisterOutcome.Ok,
+    };
 
     private static SdkItem Account(string name, long writer, long balance) =>
         new(ChaosTable.ItemOf(name, writer)) { [ChaosTable.Balance] = ChaosTable.Number(balance) };

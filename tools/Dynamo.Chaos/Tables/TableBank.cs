@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
+using Dynamo.Chaos.Checkers;
 using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Transactions;
 using Dynamo.Core;
@@ -46,7 +47,7 @@ internal sealed class TableBank : Bank
         AddIndex(TimeSpan.FromMinutes(options.Minutes / 2), new Prng(options.Seed + 6_000), stop));
 
     public override async Task<IReadOnlyList<string>> CheckOtherClients(
-        ChaosOptions options, Action<string> log, CancellationToken cancel)
+        ChaosOptions options, IReadOnlyList<FaultWindow> faults, Action<string> log, CancellationToken cancel)
     {
         await _items.UseEveryItem(cancel);
         var hotItem = await _hotItem.Finish(log, cancel);
@@ -65,7 +66,7 @@ internal sealed class TableBank : Bank
         [
             .. ItemClients.Check(_items.History), .. hotItem, .. await indexes.Run(log, cancel),
             .. await _mirror.Finish(() => indexes.ReadTable(cancel), log, cancel),
-            .. await _restores.Finish(new RestorePoint(History, _items.History, _hotItem.History), log, cancel),
+            .. await _restores.Finish(new RestorePoint(History, _items.History, _hotItem.History), faults, log, cancel),
         ];
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Chaos.Checkers;
 using Dynamo.Simulation.Linearizability;
 using Dynamo.Simulation.Serializability;
 
@@ -37,7 +38,7 @@ internal abstract class Bank : IDisposable
 
     /// <summary>Returns the violations that the other clients show, once all faults have healed.</summary>
     public virtual Task<IReadOnlyList<string>> CheckOtherClients(
-        ChaosOptions options, Action<string> log, CancellationToken cancel) =>
+        ChaosOptions options, IReadOnlyList<FaultWindow> faults, Action<string> log, CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<string>>([]);
 
     /// <summary>Returns the commits without a token that are in flight at a node.</summary>

@@ -57,7 +57,7 @@ internal static class BankRun
         try
         {
             await UseEveryAccount(bank, fleet.Count, new Prng(options.Seed + 3_000), cancel);
-            findings.AddRange(await bank.CheckOtherClients(options, log, cancel));
+            findings.AddRange(await bank.CheckOtherClients(options, nemesis.Windows, log, cancel));
         }
         catch (ChaosException timeout)
         {
