@@ -56,6 +56,7 @@ public sealed class RouterTtlTests
     [Theory]
     [InlineData(7, 0)]
     [InlineData(8, 3)]
+    [InlineData(9, 4)]
     public void Change_logs_are_used_only_if_every_member_supports_them(int level, int sent)
     {
         var (key, log) = (Key.Of(BucketName.Sorted("journals", "akka"), "a/head"), new LogId(1, Shards: 1));
@@ -63,6 +64,7 @@ public sealed class RouterTtlTests
         [
             new ConsistentWriteRequest(key, new Value(), WriteCondition.None, PutOptions.None) { Capture = new(log) },
             new LogExtentRequest(key.Bucket, log, Drains: true), new ReadLogRequest(key.Bucket, log, Shard: 0, Page: 0),
+            new TrimLogRequest(key.Bucket, log, [default]),
         ];
         ReportLevel(level);
         foreach (var request in requests) _router.Request(request, request.GetType().Name, Now, _effects);

@@ -96,7 +96,7 @@ internal sealed partial class RequestRouter
             RangeReadRequest range => (range.Partition, range.Timeout),
             ReadTogetherRequest together => (together.Keys[0], together.Timeout),
             CommitRequest commit => (RoutingKeyOf(commit), commit.Timeout),
-            LogExtentRequest or ReadLogRequest when request is LogRequest log => (KeyOf(log.Bucket), log.Timeout),
+            LogRequest log => (KeyOf(log.Bucket), log.Timeout),
             ReadListing step => (KeyOf(step.Bucket), PageTimeout),
             FindRequest find => (KeyOf(find.Range.Bucket), find.Timeout),
             WatchRequest watch => (KeyOf(watch.Bucket), watch.Wait + WatchRequest.StartTimeout + _settings.Timeout),
@@ -283,6 +283,7 @@ internal sealed partial class RequestRouter
         var (feature, level) = request switch
         {
             GetRequest { Key.IsData: true } or PutRequest { Key.IsData: true } => ("data types", DataTypes.Level),
+            TrimLogRequest => ("trimming a journal's log", WireCodec.TrimLogLevel),
             LogRequest or ConsistentWriteRequest { Capture: not null } => ("change logs", LogId.Level),
             CommitRequest or ReadTogetherRequest => ("transactions", TransactionLimits.Level),
             _ when SortedBucket.Is(BucketTypes.BucketOf(request)) => ("sorted buckets", TransactionLimits.Level),

@@ -128,6 +128,7 @@ internal enum RequestTag : byte
     // 60 is WireCodec.CapturePrefix.
     LogExtentRequest = 61,
     ReadLogRequest = 62,
+    TrimLogRequest = 63,
 }
 
 /// <summary>The wire tag of an outcome. The rules of <see cref="MessageTag"/> apply.</summary>

@@ -5,6 +5,9 @@ namespace Dynamo.Core;
 // Captured writes, and the requests and outcomes of change logs (from protocol level 8).
 public static partial class WireCodec
 {
+    /// <summary>The protocol level from which a client can send a <see cref="TrimLogRequest"/>.</summary>
+    internal const int TrimLogLevel = 9;
+
     // Takes the place of a RequestTag, so no tag may have this number. An older node therefore rejects a captured
     // write instead of applying it without its capture.
     private const byte CapturePrefix = 60;
@@ -36,6 +39,10 @@ public static partial class WireCodec
                 to.Signed(r.Page);
                 to.Count(r.MaxPages);
                 break;
+            case TrimLogRequest r:
+                WriteLogName(to, RequestTag.TrimLogRequest, r);
+                Page(to, r.Starts, start => WriteLogOffset(to, start));
+                break;
             default:
                 throw new UnreachableException($"No wire format is defined for {request.GetType().Name}.");
         }
@@ -53,26 +60,29 @@ public static partial class WireCodec
     private static LogRequest ReadLog(RequestTag tag, ref WireReader from)
     {
         var (bucket, log) = (from.Bucket()?.Text ?? "", RecordCodec.ReadLog(ref from));
-        LogRequest request = tag == RequestTag.LogExtentRequest
-            ? new LogExtentRequest(bucket, log, from.Bool())
-            : new ReadLogRequest(bucket, log, from.Count(LogId.MaxShards), from.Signed(), from.Count(int.MaxValue));
+        LogRequest request = tag switch
+        {
+            RequestTag.LogExtentRequest => new LogExtentRequest(bucket, log, from.Bool()),
+            RequestTag.TrimLogRequest => new TrimLogRequest(bucket, log, Page(ref from, ReadLogOffset)),
+            _ => new ReadLogRequest(bucket, log, from.Count(LogId.MaxShards), from.Signed(), from.Count(int.MaxValue)),
+        };
         return request with { Timeout = OptionalSpan(ref from) };
     }
 
     private static void WriteLog(WireWriter to, LogExtent extent)
     {
         to.Byte((byte)OutcomeTag.LogExtent);
-        Page(to, extent.Starts, Write);
-        Page(to, extent.Ends, Write);
+        Page(to, extent.Starts, start => WriteLogOffset(to, start));
+        Page(to, extent.Ends, end => WriteLogOffset(to, end));
         to.Signed(extent.Generation);
         to.Signed(extent.Time);
         to.Bool(extent.IsPurged);
+    }
 
-        void Write(LogOffset offset)
-        {
-            to.Signed(offset.Page);
-            to.Signed(offset.Bytes);
-        }
+    private static void WriteLogOffset(WireWriter to, LogOffset offset)
+    {
+        to.Signed(offset.Page);
+        to.Signed(offset.Bytes);
     }
 
     private static LogExtent ReadLogExtent(ref WireReader from) => new(

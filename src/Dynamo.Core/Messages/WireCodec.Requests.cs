@@ -104,7 +104,8 @@ public static partial class WireCodec
                 PutOptions(ref from)),
             RequestTag.ConsistentWriteRequest => ReadConsistentWrite(ref from),
             (RequestTag)CapturePrefix => ReadCapturedWrite(ref from),
-            RequestTag.LogExtentRequest or RequestTag.ReadLogRequest => ReadLog((RequestTag)tag, ref from),
+            RequestTag.LogExtentRequest or RequestTag.ReadLogRequest or RequestTag.TrimLogRequest =>
+                ReadLog((RequestTag)tag, ref from),
             RequestTag.DeleteRequest => new DeleteRequest(
                 Key(ref from), Context(ref from), PutOptions(ref from), GetOptions(ref from)),
             RequestTag.ListRequest => new ListRequest(OptionalBucket(ref from), OptionalSpan(ref from)),

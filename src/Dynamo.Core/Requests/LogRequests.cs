@@ -48,6 +48,11 @@ internal sealed record TrimLogRequest(string Bucket, LogId Log, ImmutableArray<L
 {
     public override Outcome? Validate() => base.Validate() ?? (Starts.IsEmpty || Starts.Length == Log.Shards ? null
         : new BadRequest($"The log has {Log.Shards} shards, not {Starts.Length}."));
+
+    public bool Equals(TrimLogRequest? other) =>
+        other is not null && base.Equals(other) && Starts.SequenceEqual(other.Starts);
+
+    public override int GetHashCode() => (int)Log.Value;
 }
 
 /// <summary>A boundary between the pages of a shard.</summary>

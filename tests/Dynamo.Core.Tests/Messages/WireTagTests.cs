@@ -24,7 +24,7 @@ public class WireTagTests
         AssertCases<RequestTag>(
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
-                typeof(VersionLimitRequest), typeof(TrimLogRequest)]),
+                typeof(VersionLimitRequest)]),
             WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
@@ -76,7 +76,7 @@ public class WireTagTests
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
             + " RangeReadRequest=50 CommitRequest=51 ReadTogetherRequest=52 ScanRequest=55"
-            + " LogExtentRequest=61 ReadLogRequest=62", Numbers<RequestTag>());
+            + " LogExtentRequest=61 ReadLogRequest=62 TrimLogRequest=63", Numbers<RequestTag>());
         Assert.Equal(
             "Found=1 NotFound=2 Stored=3 Listing=4 Unavailable=5 TimedOut=6 TooLarge=7 BadContext=8 BadRequest=9 "
             + "Overloaded=10 NotReady=11 OwnerRead=12 Matches=13"

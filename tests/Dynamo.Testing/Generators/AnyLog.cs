@@ -13,6 +13,7 @@ internal static class AnyLog
         {
             Timeout = Any.MaybeSpan(r),
         },
+        r => new TrimLogRequest(Bucket(r), Log(r), Any.Many(r, 4, Offset)) { Timeout = Any.MaybeSpan(r) },
     ];
 
     public static readonly ImmutableArray<Func<Prng, Outcome>> Outcomes =
