@@ -94,6 +94,12 @@ internal sealed record Scenario(
             Schedule = DynamoDbScenario.Schedule,
         },
         new(
+            "overload", false, "a table with all features: peak rate, busy neighbours, overload and recovery",
+            OverloadScenario.Round)
+        {
+            Schedule = OverloadScenario.Schedule,
+        },
+        new(
             "dynamodb-restore", false, "time and peak memory to restore, export and import 100,000 items",
             RestoreScenario.Round)
         {
@@ -209,6 +215,7 @@ internal sealed record Scenario(
         new(GrowthScenario.OfNodes(9, false), GrowthScenario.OfNodes(3, false), GrowthScenario.MessagesPerOperation, Goal.AtMostMore(2)),
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
+        .. OverloadScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
         StreamsScenario.Comparison,
@@ -228,6 +235,7 @@ internal sealed record Scenario(
         .. ColdScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
+        .. OverloadScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
     ];

@@ -9,21 +9,21 @@ namespace Dynamo.Bench.Scenarios.Availability;
 internal static class AvailabilityScenario
 {
     private const string None = "none", Freeze = "freeze", Restart = "restart", Kill = "kill", Join = "join";
-    private const string Table = "table", Bucket = "bucket", Etcd = "etcd";
+    private const string Table = "table", FullTable = "full-table", Bucket = "bucket", Etcd = "etcd";
     private const int DefaultItems = 50_000, Victim = 1, EtcdMembers = 3;
 
     // Keeps etcd well below its default quota of 2 GB.
     private const int MaxEtcdItems = 100_000;
 
     public static readonly IReadOnlyList<string> Events = [None, Freeze, Restart, Kill, Join];
-    public static readonly IReadOnlyList<string> Targets = [Table, Bucket, Etcd];
+    public static readonly IReadOnlyList<string> Targets = [Table, FullTable, Bucket, Etcd];
 
     /// <summary>The seconds are those without an event. A freeze lasts half as long, and a recovery a third.</summary>
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 1, Seconds: 30, WarmUp: 60);
 
     /// <summary>The paper's 300 ms, or 1 s where a starting node takes CPU time from the others.</summary>
     public static IEnumerable<Limit> Limits =>
-        from target in (string[])[Table, Bucket]
+        from target in (string[])[Table, FullTable, Bucket]
         from name in Events
         select new Limit($"{target} {name}", EventRecord.P999, name is Restart or Kill ? 1000 : 300);
 
@@ -45,17 +45,17 @@ internal static class AvailabilityScenario
     private static async IAsyncEnumerable<Sample> OfNodes(
         BenchEnvironment env, string target, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var (isTable, joins) = (target == Table, env.Events.Count(static name => name == Join));
+        var (isTable, joins) = (target != Bucket, env.Events.Count(static name => name == Join));
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = isTable }, env.Nodes, env.Engine, cancel, more: joins);
         var nodes = Enumerable.Range(0, env.Nodes + joins)
             .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
-        var table = new TableWorkload(hasStream: false);
+        var table = target == FullTable ? TableWorkload.Full : new TableWorkload(hasStream: false);
         await using var load = new BalancedLoad(
             isTable ? table : new BucketWorkload(), nodes, env.Peers.Keys ?? DefaultItems);
         var events = new ClusterEvents(env, fleet, load, cancel);
         await events.WhenSafeToStop();
-        if (isTable) await load.Prepare(() => table.CreateTable(nodes[0]), cancel);
+        if (isTable) await table.Create(load, nodes[0], cancel);
         else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
         await load.Start(env.Nodes, cancel);
         await Pause(env.WarmUp, cancel);
@@ -120,8 +120,7 @@ internal static class AvailabilityScenario
         var record = await load.Record(action is null ? () => Pause(env.Seconds, cancel) : Disturb, cancel);
         var cores = (Environment.CpuUsage.TotalTime - cpu) / Stopwatch.GetElapsedTime(began);
         load.Avoid(BalancedLoad.NoNode);
-        var file = FormattableString.Invariant($"{DateTime.UtcNow:HHmmss}-{name.Replace(' ', '-')}.csv");
-        await File.WriteAllLinesAsync(Path.Combine(env.Logs, file), record.ToCsv(), cancel);
+        await record.Save(env.Logs, name, cancel);
         return record.ToSample(name).With(("client_cores", cores));
 
         // The first pause ensures that the requests in flight when the event begins are recorded.

@@ -12,7 +12,7 @@ namespace Dynamo.Bench.Scenarios.Availability;
 internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, int items) : IAsyncDisposable
 {
     public const int NoNode = -1;
-    private const int PerSecond = 500, MaxErrorLength = 200;
+    private const int MaxErrorLength = 200;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SetupTimeout = TimeSpan.FromMinutes(2);
     private readonly HttpClient _requests = Client(timeoutSeconds: 30), _checks = Client(timeoutSeconds: 2);
@@ -22,6 +22,11 @@ internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, i
     private volatile int _avoided = NoNode, _killed = NoNode, _watched;
     private volatile bool _isStopping;
     private int _lastNode;
+
+    public int PerSecond { get; init; } = 500;
+
+    /// <summary>The fraction of the requests that are gets.</summary>
+    public double GetShare { get; init; } = 0.5;
 
     /// <summary>Sends a request of the setup until it succeeds.</summary>
     public async Task Prepare(Func<HttpRequestMessage> request, CancellationToken cancel)
@@ -37,11 +42,21 @@ internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, i
     /// <summary>Writes all items through the initial members, and then starts the load on them.</summary>
     public async Task Start(int members, CancellationToken cancel)
     {
-        await Parallel.ForEachAsync(
+        await Fill(members, cancel);
+        Begin(members);
+    }
+
+    /// <summary>Writes all items through the initial members.</summary>
+    public Task Fill(int members, CancellationToken cancel) =>
+        Parallel.ForEachAsync(
             Enumerable.Range(0, items).Chunk(workload.Batches.Items).Index(),
             new ParallelOptions { MaxDegreeOfParallelism = workload.Batches.InFlight, CancellationToken = cancel },
             async (batch, token) =>
                 await Prepare(() => workload.PutBatch(nodes[batch.Index % members], batch.Item), token));
+
+    /// <summary>Starts the load on the initial members.</summary>
+    public void Begin(int members)
+    {
         while (_watched < members) AddNode();
         _loops.Add(Task.Factory.StartNew(
             Pace, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
@@ -85,14 +100,14 @@ internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, i
         _checks.Dispose();
     }
 
-    private static HttpClient Client(int timeoutSeconds) =>
+    public static HttpClient Client(int timeoutSeconds) =>
         new(new SocketsHttpHandler { UseProxy = false, UseCookies = false, AllowAutoRedirect = false })
         {
             Timeout = TimeSpan.FromSeconds(timeoutSeconds),
         };
 
-    // Returns the error, or null on success.
-    private static async Task<string?> Send(HttpClient http, HttpRequestMessage request, Func<byte[], bool>? isComplete)
+    /// <summary>Returns a request's error, or null on success.</summary>
+    public static async Task<string?> Send(HttpClient http, HttpRequestMessage request, Func<byte[], bool>? isComplete)
     {
         try
         {
@@ -161,7 +176,7 @@ internal sealed partial class BalancedLoad(HttpWorkload workload, Uri[] nodes, i
         record?.Begin();
         var lag = Stopwatch.GetElapsedTime(due);
         var dueAt = DateTime.UtcNow - lag;
-        var (item, isGet) = (Random.Shared.Next(items), Random.Shared.Next(2) == 0);
+        var (item, isGet) = (Random.Shared.Next(items), Random.Shared.NextDouble() < GetShare);
         var error = isGet
             ? await Send(_requests, workload.Get(nodes[node], item), HttpWorkload.HasItem)
             : await Send(_requests, workload.Put(nodes[node], item), isComplete: null);

@@ -50,6 +50,13 @@ internal sealed class EventRecord
         double Permille(long rank) => sorted[((rank * sorted.Length) - 1) / 1000];
     }
 
+    /// <summary>Writes the timeline to a new file in a directory.</summary>
+    public Task Save(string directory, string name, CancellationToken cancel)
+    {
+        var file = FormattableString.Invariant($"{DateTime.UtcNow:HHmmss}-{string.Join('-', name.Split(' ', '/'))}");
+        return File.WriteAllLinesAsync(Path.Combine(directory, $"{file}.csv"), ToCsv(), cancel);
+    }
+
     /// <summary>Returns a CSV with one line for each second in which requests were scheduled.</summary>
     public IEnumerable<string> ToCsv()
     {

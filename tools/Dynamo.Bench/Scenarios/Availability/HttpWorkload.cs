@@ -48,30 +48,63 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     private const string Stream =
         """ "StreamSpecification":{"StreamEnabled":true,"StreamViewType":"NEW_AND_OLD_IMAGES"}, """;
 
+    private const string GroupAttribute = """,{"AttributeName":"group","AttributeType":"S"}""";
+
+    private const string Index = """
+        "GlobalSecondaryIndexes":[{"IndexName":"by-group","Projection":{"ProjectionType":"ALL"},
+          "KeySchema":[{"AttributeName":"group","KeyType":"HASH"}]}],
+        """;
+
     private static readonly string Authorization =
         "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, "
         + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
+
+    /// <summary>A table with a stream, point-in-time recovery, TTL and a global index.</summary>
+    public static TableWorkload Full => new(hasStream: true) { HasFeatures = true };
+
+    public string Name { get; init; } = Table;
 
     public override string HealthPath => "/";
 
     public override (int Items, int InFlight) Batches => (25, 9);
 
+    /// <summary>Whether the table has TTL and a global index, and with a stream also recovery.</summary>
+    public bool HasFeatures { get; init; }
+
+    /// <summary>Creates the table and turns its features on.</summary>
+    public async Task Create(BalancedLoad load, Uri node, CancellationToken cancel)
+    {
+        await load.Prepare(() => CreateTable(node, Name), cancel);
+        if (!HasFeatures) return;
+        await Update("TimeToLive", """ "TimeToLiveSpecification":{"Enabled":true,"AttributeName":"expires"}""");
+        if (!hasStream) return;
+        await Update(
+            "ContinuousBackups", """ "PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":true}""");
+
+        Task Update(string setting, string member) =>
+            load.Prepare(() => Call(node, $"Update{setting}", $$"""{"TableName":"{{Name}}",{{member}} }"""), cancel);
+    }
+
+    /// <summary>Returns a Scan of one page of 1 MB, from the start of a random segment.</summary>
+    public HttpRequestMessage Scan(Uri node) =>
+        Call(node, "Scan", $$"""{"TableName":"{{Name}}","TotalSegments":8,"Segment":{{Random.Shared.Next(8)}} }""");
+
     public HttpRequestMessage CreateTable(Uri node, string name = Table) => Call(node, "CreateTable", $$"""
         { "TableName":"{{name}}", "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
-          "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
-          "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"}] }
+          "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}], {{(HasFeatures ? Index : "")}}
+          "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"} {{(HasFeatures ? GroupAttribute : "")}}] }
         """);
 
     public override HttpRequestMessage Get(Uri node, int item) =>
-        Call(node, "GetItem", $$"""{"TableName":"bench","ConsistentRead":true,"Key":{"pk":{"S":"k{{item}}"} } }""");
+        Call(node, "GetItem", $$"""{"TableName":"{{Name}}","ConsistentRead":true,"Key":{"pk":{"S":"k{{item}}"} } }""");
 
     public override HttpRequestMessage Put(Uri node, int item) =>
-        Call(node, "PutItem", $$"""{"TableName":"bench",{{Item(item)}} }""");
+        Call(node, "PutItem", $$"""{"TableName":"{{Name}}",{{Item(item)}} }""");
 
     public override HttpRequestMessage PutBatch(Uri node, int[] items)
     {
         var puts = string.Join(',', items.Select(item => $$"""{"PutRequest":{ {{Item(item)}} } }"""));
-        return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"bench":[{{puts}}]} }""");
+        return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"{{Name}}":[{{puts}}]} }""");
     }
 
     public override bool IsPartial(byte[] response) => response.AsSpan().IndexOf("\"PutRequest\""u8) >= 0;
@@ -79,7 +112,9 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     private string Item(int item)
     {
         var sent = hasStream ? $$""" "{{Sent}}":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
-        return $$""" "Item":{"pk":{"S":"k{{item}}"},{{sent}}"payload":{"S":"{{Value()}}"} }""";
+        var expires = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds();
+        var indexed = HasFeatures ? $$""" "group":{"S":"g{{item % 1000}}"},"expires":{"N":"{{expires}}"},""" : "";
+        return $$""" "Item":{"pk":{"S":"k{{item}}"},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";
     }
 
     private static HttpRequestMessage Call(Uri node, string operation, string json)
