@@ -69,6 +69,12 @@ internal sealed class ConsensusNode
 
     public ChosenBallots ChosenBallots { get; } = new();
 
+    /// <summary>The time that the voters take to respond to this node's prepares and accepts.</summary>
+    public ResponseTime Votes => field ??= new ResponseTime(Settings);
+
+    /// <summary>The same for its reads, which need no sync.</summary>
+    public ResponseTime Reads => field ??= new ResponseTime(Settings);
+
     public RowThrottle RowThrottle { get; }
 
     public StalledRows Stalled { get; }
@@ -167,6 +173,10 @@ internal sealed class ConsensusNode
 
     /// <summary>Returns whether a peer has owed a response, and sent nothing, for the hedge delay.</summary>
     public bool IsSuspect(NodeId peer) => SilenceOf(peer) is { } time && time >= View.HedgeDelayTo(peer, Settings);
+
+    /// <summary>Works like <see cref="IsSuspect"/>, but allows for the pauses of a busy peer.</summary>
+    public bool IsUnresponsive(NodeId peer) =>
+        SilenceOf(peer) is { } time && time >= (Settings.ReplicaTimeout / 2) + View.HedgeDelayTo(peer, Settings);
 
     /// <summary>Returns whether to send to a node. The view does not track nodes that have left both rings.</summary>
     public bool IsReachable(NodeId node) =>

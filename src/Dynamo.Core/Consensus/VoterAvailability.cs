@@ -13,6 +13,9 @@ internal sealed class VoterAvailability(CoordinatingNode node)
     private readonly VoterProbes _probes = new(node);
     private Instant _slowUntil;
 
+    /// <summary>The time that the voters take to decide this node's calls.</summary>
+    public ResponseTime Calls { get; } = new(node.Settings);
+
     /// <inheritdoc cref="VoterProbes.Send"/>
     public void Probe(NodeId voter, Instant now, Effects effects) => _probes.Send(voter, now, effects);
 

@@ -57,7 +57,7 @@ public sealed class Coordinator : INodeMachine
     public int InFlight => _inFlight.Count;
 
     /// <summary>The number of requests awaiting a response, excluding listings, which may last for minutes.</summary>
-    public int Open { get; private set; }
+    public int Open { get => _node.Open; private set => _node.Open = value; }
 
     /// <summary>The adaptive limit on <see cref="Open"/>.</summary>
     public AdmissionControl Admission { get; }

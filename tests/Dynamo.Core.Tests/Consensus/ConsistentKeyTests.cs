@@ -107,7 +107,7 @@ public sealed class ConsistentKeyTests
         c.Run(0.1);
         c.Cluster.Wire = static (_, _, message) => message is not PaxosAccept;
 
-        Assert.True(Assert.IsType<Unavailable>(c.Cluster.Execute(c.Owners[0], Write("new"))).MayTakeEffect);
+        Assert.True(Assert.IsType<TimedOut>(c.Cluster.Execute(c.Owners[0], Write("new"))).MayTakeEffect);
 
         c.Cluster.Wire = static (_, _, _) => true;
         Assert.Equal("new", c.Read(c.Owners[0]));

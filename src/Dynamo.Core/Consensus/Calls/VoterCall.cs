@@ -60,11 +60,17 @@ internal sealed class VoterCall(
 
     private TimeSpan HedgeDelay => Node.View!.HedgeDelayTo(_voter, Node.Settings);
 
+    private Instant DueAt => Node.Voters.Calls.DueAt(_sentAt, request.Now);
+
     // A large transaction makes its own voters suspect, and each change of proposer stores a row once more.
     private bool IsPartOfLargeRequest => !operation.IsWrite && request.Bytes >= 1 << 20;
 
     // A late probe means little beside a slow round, and a second proposer would preempt the first again and again.
     private bool KeepsProposer => operation.IsTransactional && Node.Voters.AreRoundsSlow(request.Now);
+
+    // A voter that has used up its time while no owner is down is slow, and not unavailable.
+    private bool HasVoterTimedOut => request.Now >= _sentAt + ((deadline - _sentAt) * 0.85) && Node.View is { } view
+        && view.Ring.PreferenceList(view.Ring.PartitionOf(key), _owners).All(view.IsReachable);
 
     private int Majority => (_owners / 2) + 1;
 
@@ -117,6 +123,7 @@ internal sealed class VoterCall(
         {
             case CallStatus.Done or CallStatus.FailedOnExistingKey or CallStatus.FailedOnAbsentKey or CallStatus.Locked
                 or CallStatus.Rows or CallStatus.Backlogged:
+                Node.Voters.Calls.Add(_sentAt, request.Now);
                 End(new CallResult(reply.Status, reply.Record) { Rows = reply.Rows });
                 break;
             case var _ when !IsCalling(from):
@@ -128,6 +135,9 @@ internal sealed class VoterCall(
             case CallStatus.WrongSession when _state == State.Querying:
                 if (isStopping) CallNext();
                 else Send(from, _sent!);
+                break;
+            case CallStatus.NoQuorum or CallStatus.Unknown when HasVoterTimedOut:
+                End(CallResult.Of(new TimedOut(Quorum, Majority, 0, reply.Status == CallStatus.Unknown)));
                 break;
             case CallStatus.WrongSession or CallStatus.Unknown:
                 End(CallResult.Of(Failure(mayTakeEffect: true)));
@@ -147,6 +157,7 @@ internal sealed class VoterCall(
         if (_state == State.Ended) return;
         if (request.Now >= deadline) End(CallResult.Of(new TimedOut(Quorum, Majority, 0, IsWriting)));
         else if (request.Now >= _retryAt && _state == State.BackingOff) StartPass();
+        else if (request.Now >= _retryAt && request.Now < DueAt) _retryAt = DueAt;
         else if (request.Now >= _retryAt) GiveUpVoter();
         else if (request.Now >= _probeAt) OnOverdue();
     }
@@ -189,7 +200,7 @@ internal sealed class VoterCall(
         _probeAt = now + TimeSpan.FromTicks(Math.Max(HedgeDelay.Ticks, (now - _sentAt).Ticks / 2));
 
         // The values of a large transaction delay the probe too.
-        if (now < _sentAt + TimeSpan.FromMicroseconds(request.Bytes)) return;
+        if (now < _sentAt + TimeSpan.FromMicroseconds(request.Bytes) || now < DueAt) return;
         if (!IsWriting && !KeepsProposer && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
     }
 

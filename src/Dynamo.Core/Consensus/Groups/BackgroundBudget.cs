@@ -14,6 +14,9 @@ internal sealed class BackgroundBudget : ConsensusTask
 
     private static readonly TimeSpan MinCost = TimeSpan.FromMicroseconds(250);
 
+    // The work of a prepare and an accept on all voters together.
+    private static readonly TimeSpan RoundCost = TimeSpan.FromMilliseconds(1);
+
     private readonly List<ConsensusTask> _waiting = [], _waitingComparisons = [];
     private readonly BackgroundPace _pace;
     private ConsensusTask? _running;
@@ -30,6 +33,11 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>Postpones comparisons, which would otherwise fill every gap between the pages of a copy.</summary>
     public void OnPageCopied() =>
         _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
+
+    /// <summary>Postpones comparisons for a round that one has started, which costs more than its whole page.</summary>
+    public void OnRepair() => _comparisonsPausedUntil = Instant.Min(
+        Later(_comparisonsPausedUntil, Node.Now) + (RoundCost / Node.BackgroundShare()),
+        Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy));
 
     /// <summary>Records the time that a vote took, for this node's clients or for those of its peers.</summary>
     public void OnVote(TimeSpan delay)

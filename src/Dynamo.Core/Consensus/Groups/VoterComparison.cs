@@ -138,7 +138,11 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
             // The page may be outdated by now. A tombstone for a missing row is left to the voter that still has it.
             if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is { } local
                 && entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
+            {
                 Group.Proposer.Refresh(entry.Key);
+                Node.Budget.OnRepair();
+            }
+
             if (!Group.IsServing) return;
         }
     }

@@ -72,8 +72,10 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         if (_phase is Phase.Preparing or Phase.Accepting)
         {
-            var busyUntil = Instant.Min(Node.Stalled.BusyUntil, _sentAt + (Node.Settings.RequestTimeout / 2));
-            if (_isLarge && !_wasRejected && _queue.Count > 0 && now < busyUntil)
+            var busyUntil = _isLarge
+                ? Instant.Min(Node.Stalled.BusyUntil, _sentAt + (Node.Settings.RequestTimeout / 2))
+                : Node.Votes.DueAt(_sentAt, now);
+            if (!_wasRejected && _queue.Count > 0 && now < busyUntil)
             {
                 Enter(_phase, busyUntil - now);
                 return;
@@ -106,6 +108,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (_phase == Phase.Preparing && reply.Vote == Vote.Granted && reply.Accepted > _latest.Accepted)
             _latest = (reply.Accepted, reply.Record);
 
+        if (_votes.HasMajority && !_isLarge) Node.Votes.Add(_sentAt, Node.Now);
         if (_votes.HasMajority) group.Proposer.OnPhaseCompleted(Node.Now - _sentAt);
         if (_votes.HasMajority && _phase == Phase.Preparing) SendAccept();
         else if (_votes.HasMajority) OnChosen();
@@ -154,9 +157,13 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
             var peer = voter.Node;
             if (peer == Node.Self || !IsLastProposer(row, voter)) continue;
             if (!Node.IsReachable(peer) || Node.IsSuspect(peer) || Node.View.WayTo(peer) > TimeSpan.Zero) break;
+
+            // A response that comes after the hedge delay is wasted.
+            var delay = Node.View.HedgeDelayTo(peer, Node.Settings);
+            if (Node.Reads.AverageAt(Node.Now) > delay) break;
             Node.Send(peer, new BallotRequest(NewRequest(), key, row.Accepted));
             Node.ExpectResponse(peer);
-            Enter(Phase.Requesting, Node.View.HedgeDelayTo(peer, Node.Settings));
+            Enter(Phase.Requesting, delay);
             return true;
         }
 

@@ -40,8 +40,13 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     public void Start(Key key, PendingOperation pending)
     {
         var kind = pending.Operation.Kind;
+
+        // Competing publishers repeat each other's clears, which a read can confirm.
+        var needsRound = kind == OperationKind.Clear ? node.Unpublished.Contains(key) : kind >= OperationKind.Write;
         if (kind == OperationKind.Range) new RangeRead(node, group, key, pending).Start();
-        else if (kind >= OperationKind.Write || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
+        else if (pending.Operation is { IsWrite: true, Capture.Log: var log } && node.Unpublished.IsFull(key, log))
+            pending.Respond(node, CallStatus.Backlogged);
+        else if (needsRound || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);
         else new QuorumRead(node, group, key, pending).Start();
     }
 

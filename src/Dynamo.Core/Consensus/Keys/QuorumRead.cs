@@ -12,11 +12,15 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
 {
     private readonly GroupConfiguration _configuration = group.Configuration;
     private readonly int _ownIndex = group.VoterIndex;
+    private readonly Instant _startedAt = node.Now;
+    private (NodeId Voter, Instant At) _latestQuery;
     private ConsistentRow _row;
     private VoteCount _votes;
     private PaxosRead? _request;
 
     private bool NeedsEveryVoter => !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
+
+    private bool IsClear => pending.Operation.Kind == OperationKind.Clear;
 
     public void Start()
     {
@@ -42,15 +46,19 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
 
     public override void OnResponse(NodeId from, Message response)
     {
-        if (response is PaxosReply reply) Count(from, reply.Vote == Vote.Granted && reply.Accepted == _row.Accepted);
+        if (response is not PaxosReply reply) return;
+        Node.Reads.Add(from == _latestQuery.Voter ? _latestQuery.At : _startedAt, Node.Now);
+        Count(from, reply.Vote == Vote.Granted && reply.Accepted == _row.Accepted);
     }
 
     public override void OnTimer()
     {
-        if (!QueryNextVoter()) FallBack();
+        if (Node.Reads.DueAt(_latestQuery.At, Node.Now) is var dueAt && Node.Now < dueAt) WakeAt(dueAt);
+        else if (!QueryNextVoter()) FallBack();
     }
 
-    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && row.IsReadableAt(Node.Now, Node.View);
+    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && row.IsReadableAt(Node.Now, Node.View)
+        && (!IsClear || row.Record.Changes.IsEmpty);
 
     // Only as many voters are queried as a majority needs. Another is added for each that disagrees or is slow.
     private void Count(NodeId voter, bool agrees)
@@ -59,7 +67,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         if (NeedsEveryVoter ? _votes.IsUnanimous : _votes.HasMajority)
         {
             Stop();
-            pending.Respond(Node, CallStatus.Done, _row.Record);
+            pending.Respond(Node, CallStatus.Done, IsClear ? Record.Empty : _row.Record);
             return;
         }
 
@@ -87,6 +95,7 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private bool QueryNextVoter()
     {
         if (_votes.ExpectNext(Node, _ownIndex) is not { } voter) return false;
+        _latestQuery = (voter, Node.Now);
         Node.Send(voter, _request ??= new PaxosRead(NewRequest(), key, _configuration.Epoch));
 
         // If all voters are slow, so is a round. After a disagreement, though, it needs none of the slow ones.

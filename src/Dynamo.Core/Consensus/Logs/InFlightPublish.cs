@@ -40,15 +40,19 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
 
     private LogShard Shard => publisher.Shard;
 
+    // Publishing is half the work of a write, and the half that no client waits for.
+    private bool AreClientsQueuing => Node.Open > Node.Settings.MinRequestsInFlight * 1.25
+        && Node.Voters.Calls.AverageAt(Now) > Node.Settings.QueueTarget * 2;
+
     /// <summary>Shortens the wait if the page has become full or urgent.</summary>
     public void OnQueued()
     {
-        if (_state == State.Waiting) WakeAt(publisher.ReadyAt, LearnHead);
+        if (_state == State.Waiting) WakeAt(publisher.ReadyAt, Begin);
     }
 
     protected override void Begin()
     {
-        if (Now < publisher.ReadyAt) OnQueued();
+        if (Now < publisher.ReadyAt || (AreClientsQueuing && publisher.TryPause(Now))) OnQueued();
         else LearnHead();
     }
 

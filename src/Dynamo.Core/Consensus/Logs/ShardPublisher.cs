@@ -7,7 +7,16 @@ internal sealed class ShardPublisher(LogShard shard)
     /// <summary>The least time between pages that are neither full nor urgent. Each costs three Paxos phases.</summary>
     public static readonly TimeSpan PageInterval = TimeSpan.FromMilliseconds(50);
 
-    private const int MaxKeysPerPage = 128, MaxQueuedKeys = 100_000, MaxClearsInFlight = 4 * MaxKeysPerPage;
+    public const int MaxKeysPerPage = 128;
+
+    // A busy shard waits this many intervals, so that more changes share a page.
+    private const int MaxIntervals = 3;
+
+    private const int MaxQueuedKeys = 100_000, MaxClearsInFlight = 2 * MaxKeysPerPage;
+
+    // Pauses may add up to this much lag, and to a tenth of the time in the long run.
+    private const int PauseShare = 10;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250), MaxPauses = TimeSpan.FromSeconds(15);
 
     private readonly Queue<Key> _order = [];
     private readonly Dictionary<Key, Announced> _queued = [];
@@ -15,8 +24,8 @@ internal sealed class ShardPublisher(LogShard shard)
     // The versions up to which keys are being cleared, or have been.
     private readonly Dictionary<Key, (long Version, bool IsDone)> _clears = [];
     private int _clearsInFlight;
-    private bool _isUrgent;
-    private Instant _nextPageAt, _retryAt;
+    private bool _isUrgent, _hasUrgentKey;
+    private Instant _nextPageAt, _retryAt, _pausesRepaidAt;
 
     public LogShard Shard => shard;
 
@@ -38,13 +47,15 @@ internal sealed class ShardPublisher(LogShard shard)
     public void Enqueue(Announced key)
     {
         _isUrgent |= key.Changes.IsUrgent;
+        _hasUrgentKey |= key.Changes.IsUrgent;
         if (!_queued.TryGetValue(key.Key, out var known))
         {
             if (_queued.Count == MaxQueuedKeys) return;
             _order.Enqueue(key.Key);
         }
 
-        if (known is null || key.Changes.Version >= known.Changes.Version) _queued[key.Key] = key;
+        // The first announcer has proposed the change, and can clear it without a prepare.
+        if (known is null || key.Changes.Version > known.Changes.Version) _queued[key.Key] = key;
     }
 
     /// <summary>Removes and returns the keys for the next page.</summary>
@@ -59,8 +70,18 @@ internal sealed class ShardPublisher(LogShard shard)
         }
 
         _isUrgent = _queued.Count > 0;
-        _nextPageAt = now + PageInterval;
+        _hasUrgentKey &= _queued.Count > 0;
+        _nextPageAt = now + (PageInterval * Math.Min(keys.Count, MaxIntervals));
         return keys;
+    }
+
+    /// <summary>Attempts to delay the next page in favor of clients. A full key or a drain prevents that.</summary>
+    public bool TryPause(Instant now)
+    {
+        if (_hasUrgentKey || _pausesRepaidAt - now >= MaxPauses * PauseShare) return false;
+        _pausesRepaidAt = (_pausesRepaidAt > now ? _pausesRepaidAt : now) + (Pause * PauseShare);
+        _retryAt = now + Pause;
+        return true;
     }
 
     /// <summary>Forgets the head after a failure, and delays the next attempt.</summary>

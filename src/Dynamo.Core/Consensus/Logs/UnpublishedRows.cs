@@ -1,12 +1,17 @@
 namespace Dynamo.Core;
 
 /// <summary>A voter's table of the rows that have pending changes, which it announces again if they stay.</summary>
-/// <remarks>The table is not durable. After a restart, drains and the comparison of voters find the rows.</remarks>
+/// <remarks>
+/// Rows also stay when the cluster is merely slow, and work that grew with their number would keep it so. The table is
+/// not durable. After a restart, drains and the comparison of voters find the rows.
+/// </remarks>
 internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
 {
-    private const int MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20, MaxBackoff = 4;
+    private const int MaxAnnouncementsPerTick = 512, MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20;
+    private const int RetriesPerRound = 4, MaxBackoff = 4, PhasesToPublish = 6;
 
     private readonly Dictionary<Key, Entry> _rows = [];
+    private readonly Dictionary<LogShard, ShardBacklog> _shards = [];
     private bool _hasReported;
 
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
@@ -14,11 +19,15 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     {
         if (chosen.Changes.IsEmpty) return;
         foreach (var log in chosen.Changes.Select(static change => change.Log).Distinct())
-        {
-            var publisher = LogShard.Of(key, log).PublisherIn(Node.View, Node.IsSuspect);
-            Node.Send(publisher, ChangeCapture.Announce(key, chosen, log)!);
-        }
+            Send(ChangeCapture.Announce(key, chosen, log)!);
     }
+
+    /// <summary>Returns whether this voter's row is known to have a pending change.</summary>
+    public bool Contains(Key key) => _rows.ContainsKey(key);
+
+    /// <inheritdoc cref="ShardBacklog.IsFull"/>
+    public bool IsFull(Key key, LogId log) =>
+        _shards.TryGetValue(LogShard.Of(key, log), out var backlog) && backlog.IsFull(Node.Now);
 
     /// <summary>Notes a row that a scan has found, which may have changed in this step.</summary>
     public void TrackIfNew(ConsensusGroup group, Key key, Record record)
@@ -29,15 +38,29 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Notes a row that was written or removed.</summary>
     public void Track(ConsensusGroup group, Key key, Record record)
     {
-        if (record.Changes is not [var oldest, ..])
+        var oldest = record.Changes.FirstOrDefault();
+        if (_rows.Count > 0 && _rows.TryGetValue(key, out var known))
         {
-            if (_rows.Count > 0) _rows.Remove(key);
-            return;
+            if (known.OldestVersion == oldest?.Version)
+            {
+                known.Changes = ChangeCapture.Announce(key, record, oldest.Log)!;
+                return;
+            }
+
+            Remove(known);
+            if (Node.Now < known.RetriedAt + Node.Settings.ReplicaTimeout) known.Backlog.OnRetrySucceeded();
+            else known.Backlog.OnCleared(known.Since, Node.Now);
         }
 
-        if (_rows.TryGetValue(key, out var known) && known.Version == oldest.Version) return;
-        var delay = PhaseTimeout(group, record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex));
-        _rows[key] = new Entry(group, oldest.Version, record.EstimatedSize, Node.Now, Node.Now + delay);
+        if (oldest is null) return;
+        var shard = LogShard.Of(key, oldest.Log);
+        if (!_shards.TryGetValue(shard, out var backlog)) _shards.Add(shard, backlog = new(shard, Node.Settings));
+        backlog.Rows++;
+        _rows.Add(key, new Entry(group, backlog, oldest.Version, record.EstimatedSize, Node.Now)
+        {
+            Changes = ChangeCapture.Announce(key, record, oldest.Log)!,
+            DueAt = Node.Now + (PhaseTimeout(group, record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex))),
+        });
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }
 
@@ -49,44 +72,89 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         if (previous._hasReported) WakeBy(Node.Now);
     }
 
-    // A round announces the changes if they are chosen, and otherwise brings this voter's row up to date.
     public override void OnTimer()
     {
-        var due = _rows.Where(row => row.Value.DueAt <= Node.Now).OrderBy(static row => row.Value.DueAt.Microseconds);
-        var bytes = 0L;
-        foreach (var (key, entry) in due.Take(MaxRoundsPerTick).ToList())
-        {
-            if (!Node.MayStartBackgroundRound || bytes >= MaxBytesPerTick) break;
-            bytes += entry.Bytes;
-            _rows[key] = Postpone(entry);
-            if (entry.Group.VoterIndex < 0 || entry.Group.Role == GroupRole.None) _rows.Remove(key);
-            else Refresh(entry.Group, key);
-        }
-
+        Retry();
         var lag = _rows.Count == 0 ? TimeSpan.Zero : _rows.Values.Max(entry => Node.Now - entry.Since);
         Node.Effects.Observe(new Observation.ChangesPending(_rows.Count, lag));
         _hasReported = _rows.Count > 0;
         if (_rows.Count > 0) WakeAfter(Node.Settings.ReplicaTimeout);
     }
 
+    // An announcement is one message, and is safe even for an unchosen row, because the publisher reads the key. If
+    // it does not help, this voter may have missed the clear, which only a round repairs.
+    private void Retry()
+    {
+        var (announcements, rounds, bytes) = (MaxAnnouncementsPerTick, MaxRoundsPerTick * Node.BackgroundShare(), 0L);
+        foreach (var rows in OverdueRows())
+        {
+            var budget = rows.Key.TakeRetryBudget();
+            foreach (var entry in rows.Where(static row => row.Backoff > 0).Take(budget / RetriesPerRound))
+            {
+                if (rounds <= 0 || bytes >= MaxBytesPerTick || !Node.MayStartBackgroundRound) break;
+                rounds--;
+                bytes += entry.Bytes;
+                Postpone(entry);
+                Node.Scope = new StepScope(entry.Group.Id, entry.Changes.Key, IsRequest: true);
+                entry.Group.Proposer.Refresh(entry.Changes.Key);
+            }
+
+            foreach (var entry in rows.Where(row => row.DueAt <= Node.Now).Take(Math.Min(budget, announcements)))
+            {
+                announcements--;
+                Postpone(entry);
+                Send(entry.Changes);
+            }
+        }
+    }
+
+    // Publishing takes several rounds, so it is late only by comparison with the current time of a round.
+    private ILookup<ShardBacklog, Entry> OverdueRows()
+    {
+        var normalLag = Node.Votes.AverageAt(Node.Now) * PhasesToPublish;
+        List<Entry> overdue = [];
+        foreach (var entry in _rows.Values)
+        {
+            if (entry.DueAt + normalLag > Node.Now) continue;
+            if (entry.Group.VoterIndex < 0 || entry.Group.Role == GroupRole.None) Remove(entry);
+            else if (!entry.Backlog.IsQueued(entry.Since, Node.Now)) overdue.Add(entry);
+        }
+
+        return overdue.OrderBy(static row => row.DueAt.Microseconds).ToLookup(static row => row.Backlog);
+    }
+
+    // Competing publishers discard each other's pages, so a short silence moves only the keys that cannot wait.
+    private void Send(PublishChanges changes) => Node.Send(
+        LogShard.Of(changes.Key, changes.Log)
+            .PublisherIn(Node.View, changes.IsUrgent ? Node.IsSuspect : Node.IsUnresponsive),
+        changes);
+
+    private void Remove(Entry entry)
+    {
+        if (_rows.Remove(entry.Changes.Key) && --entry.Backlog.Rows == 0) _shards.Remove(entry.Backlog.Shard);
+    }
+
     private TimeSpan PhaseTimeout(ConsensusGroup group, long bytes) =>
         TimeSpan.FromTicks(Math.Max(Node.Settings.TimeoutFor(bytes).Ticks, group.Proposer.MinPhaseTimeout.Ticks));
 
     // The rounds of all voters must leave gaps even on slow disks, or they would preempt every clear.
-    private Entry Postpone(Entry entry)
+    private void Postpone(Entry entry)
     {
-        var backoff = Math.Min(entry.Backoff + 1, MaxBackoff);
-        var phases = 2 * Math.Max(1, entry.Group.Configuration.Voters.Length) * backoff;
-        var delay = Node.Jitter(PhaseTimeout(entry.Group, entry.Bytes) * phases);
-        return entry with { DueAt = Node.Now + delay, Backoff = backoff };
+        entry.RetriedAt = Node.Now;
+        entry.Backoff = Math.Min(entry.Backoff + 1, MaxBackoff);
+        var phases = 2 * Math.Max(1, entry.Group.Configuration.Voters.Length) * entry.Backoff;
+        entry.DueAt = Node.Now + Node.Jitter(PhaseTimeout(entry.Group, entry.Bytes) * phases);
     }
 
-    private void Refresh(ConsensusGroup group, Key key)
+    private sealed record Entry(
+        ConsensusGroup Group, ShardBacklog Backlog, long OldestVersion, long Bytes, Instant Since)
     {
-        Node.Scope = new StepScope(group.Id, key, IsRequest: true);
-        group.Proposer.Refresh(key);
-    }
+        public required PublishChanges Changes { get; set; }
 
-    private readonly record struct Entry(
-        ConsensusGroup Group, long Version, long Bytes, Instant Since, Instant DueAt, int Backoff = 0);
+        public required Instant DueAt { get; set; }
+
+        public Instant RetriedAt { get; set; }
+
+        public int Backoff { get; set; }
+    }
 }

@@ -181,6 +181,9 @@ internal sealed class CoordinatingNode(NodeId self, NodeSettings settings, Conte
 
     public ContendedKeys Contended { get; } = new();
 
+    /// <inheritdoc cref="Coordinator.Open"/>
+    public int Open { get; set; }
+
     /// <summary>The number of bucket scans that have yet to respond.</summary>
     public int OpenScans { get; set; }
 

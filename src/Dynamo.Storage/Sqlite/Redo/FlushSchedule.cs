@@ -15,7 +15,10 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
 
     private RedoSegment? _segment;
     private int _initialRows;
-    private long _lastWrite, _pausedUntil, _retryAt;
+    private long _pausedUntil, _retryAt;
+
+    // A store that has just opened is not idle: its node is starting, and is about to vote.
+    private long _lastWrite = Environment.TickCount64;
 
     private long IdleAt => _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
 
