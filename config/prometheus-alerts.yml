@@ -60,7 +60,7 @@ groups:
           summary: "The p99 latency of {{ $labels.operation }} on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-slow-requests
       - alert: DynamoOverload
-        expr: rate(dynamo_requests_rejected_total[5m]) > 0
+        expr: rate(dynamo_requests_rejected_total[5m]) > 0 or rate(dynamo_dynamodb_throttled_total[5m]) > 0
         for: 5m
         labels:
           severity: warning

@@ -107,7 +107,11 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     }
 
     private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings) =>
-        new(node, http.Time, http.Log, settings.RequestTimeout) { StreamRetention = settings.StreamRetention };
+        new(node, http.Time, http.Log, settings.RequestTimeout)
+        {
+            StreamRetention = settings.StreamRetention,
+            Admission = new TableAdmission(node, http.Time, settings, http.MaxConcurrentRequests),
+        };
 
     private void StartSweep() => _ = _sweep.Value;
 }

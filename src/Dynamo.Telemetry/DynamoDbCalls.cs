@@ -34,6 +34,23 @@ internal sealed class DynamoDbCalls(TimeProvider time)
         }
     }
 
+    /// <summary>Counts a call, or its part for one table, that admission control has rejected.</summary>
+    public void RecordThrottled(string table)
+    {
+        lock (_lock) SeriesOf(new DynamoDbCall { Table = table, TableExists = true }).Throttled++;
+    }
+
+    /// <summary>Returns the number of throttled calls of each table.</summary>
+    public ImmutableArray<Sample> ReadThrottled()
+    {
+        lock (_lock)
+            return
+            [
+                .. _tables.Values.Concat(_otherTables.Throttled > 0 ? [_otherTables] : [])
+                    .Select(static series => new Sample(series.Throttled, "table", series.Label)),
+            ];
+    }
+
     /// <summary>Returns a snapshot of all histograms.</summary>
     public ImmutableArray<Buckets> Read()
     {
@@ -67,6 +84,8 @@ internal sealed class DynamoDbCalls(TimeProvider time)
         public string Label => label;
 
         public long UsedAt { get; set; }
+
+        public long Throttled { get; set; }
 
         public Dictionary<(string Operation, string Outcome), Histogram> Histograms { get; } = [];
     }

@@ -49,6 +49,8 @@ public static class MetricCatalogue
     [
         .. new NodeCounters().Snapshot().Keys.Select(Counter),
         RequestDuration, GetSiblings, GetBytes, PutBytes, DynamoDbDuration,
+        new("dynamo_dynamodb_throttled_total", MetricKind.Counter, "",
+            "Calls that admission control has throttled, by table.", static node => node.ThrottledCalls),
         Gauge("dynamo_requests_in_flight", "Requests being coordinated here.", static node => node.RequestsInFlight),
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
             "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",

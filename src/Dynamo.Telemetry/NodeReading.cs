@@ -63,6 +63,9 @@ public sealed partial record NodeReading
     /// <summary>Latency histograms of DynamoDB API calls, by operation, table and outcome.</summary>
     internal ImmutableArray<Buckets> DynamoDbCalls { get; init; } = [];
 
+    /// <summary>The number of throttled DynamoDB API calls, by table.</summary>
+    internal ImmutableArray<Sample> ThrottledCalls { get; init; } = [];
+
     /// <summary>Whether the node may lack data that it owns; see <see cref="NodeData"/>.</summary>
     internal bool IsRefilling { get; init; }
 

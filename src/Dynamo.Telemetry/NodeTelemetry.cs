@@ -155,6 +155,9 @@ public sealed class NodeTelemetry : IDisposable
     internal void Record(DynamoDbCall call) =>
         NodeMeter.RecordDynamoDbCall(this, call with { Table = _dynamoDbCalls.Record(call) });
 
+    /// <inheritdoc cref="DynamoDbCalls.RecordThrottled"/>
+    internal void RecordThrottled(string table) => _dynamoDbCalls.RecordThrottled(table);
+
     /// <summary>Writes an event to the node's log.</summary>
     public void Say(NodeEvent said) => _options.Log?.Invoke(said);
 
@@ -197,6 +200,7 @@ public sealed class NodeTelemetry : IDisposable
             RingVersion = rings?.Settled.Number ?? 0,
             ProtocolLevelInUse = view?.FormatLevel ?? 0,
             DynamoDbCalls = _dynamoDbCalls.Read(),
+            ThrottledCalls = _dynamoDbCalls.ReadThrottled(),
             Tables = Tables,
             Certificates = [.. _certificates.Values.OrderBy(static c => c.Listener, StringComparer.Ordinal)],
             RingIsChanging = rings?.Next is not null,

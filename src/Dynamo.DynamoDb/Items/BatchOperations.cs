@@ -55,8 +55,11 @@ internal static class BatchOperations
             writes.Add(request.Parameters.On(await call.Catalog.Get(request.TableName).ConfigureAwait(false)));
         RejectDuplicates(writes.ConvertAll(static write => write.Key));
 
-        var results = await Task.WhenAll(writes.Select(write =>
-            OrRejection(call.Items.Apply(call, write, capacity.IsRequested)))).ConfigureAwait(false);
+        var throttled = await call.Admission.EnterEach(writes.Select(static write => (write.Table, CallCost.Of(write))))
+            .ConfigureAwait(false);
+        var results = await Task.WhenAll(writes.Select(write => OrRejection(
+            throttled.GetValueOrDefault(write.Table.Name), () => call.Items.Apply(call, write, capacity.IsRequested))))
+            .ConfigureAwait(false);
         if (results.All(static result => result.Rejection is not null)) throw results[0].Rejection!;
 
         var response = call.Response;
@@ -105,10 +108,13 @@ internal static class BatchOperations
         Dictionary<Key, Item?> items = [];
         ApiException? rejection = null;
         var bytes = 0;
+        var throttled = await call.Admission.EnterEach(reads.Select(static read => (read.Table, CallCost.Read)))
+            .ConfigureAwait(false);
         foreach (var chunk in reads.Chunk(ItemStore.ParallelReads))
         {
-            var results = await Task.WhenAll(chunk.Select(read =>
-                OrRejection(call.Items.Read(read.Key, call.Remaining)))).ConfigureAwait(false);
+            var results = await Task.WhenAll(chunk.Select(read => OrRejection(
+                throttled.GetValueOrDefault(read.Table.Name), () => call.Items.Read(read.Key, call.Remaining))))
+                .ConfigureAwait(false);
             foreach (var (read, result) in chunk.Zip(results))
             {
                 rejection ??= result.Rejection;
@@ -194,12 +200,14 @@ internal static class BatchOperations
 
     // An unknown outcome fails the whole call, because an item that is returned as unprocessed was not written.
     // No other error may do so: it would tell the client that the other items were not written either.
-    private static async Task<(T? Value, ApiException? Rejection)> OrRejection<T>(Task<T> operation)
+    private static async Task<(T? Value, ApiException? Rejection)> OrRejection<T>(
+        ApiException? throttling, Func<Task<T>> operation)
         where T : class?
     {
+        if (throttling is not null) return (null, throttling);
         try
         {
-            return (await operation.ConfigureAwait(false), null);
+            return (await operation().ConfigureAwait(false), null);
         }
         catch (ApiException error) when (error.Status != 500)
         {

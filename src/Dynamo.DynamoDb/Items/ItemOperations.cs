@@ -15,6 +15,7 @@ internal static class ItemOperations
         var projection = RequestExpressions.Read(request.Json, ExpressionKinds.Projection).Projection;
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
+        await call.Admission.Enter(table, CallCost.Read).ConfigureAwait(false);
         var stored = await call.Items.Read(table.KeyOf(key), call.Remaining).ConfigureAwait(false);
 
         if (stored is { Item: var item }) call.Response.WriteItem("Item", projection?.Apply(item) ?? item);
@@ -44,6 +45,7 @@ internal static class ItemOperations
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
         var write = parameters.On(table);
+        await call.Admission.Enter(table, CallCost.Of(write)).ConfigureAwait(false);
 
         // The charge for a write depends on the item that it replaces.
         var needsOldItem = returned == "ALL_OLD" || capacity.IsRequested;

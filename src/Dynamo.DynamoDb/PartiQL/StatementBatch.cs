@@ -20,7 +20,9 @@ internal static class StatementBatch
         if (written.CountBy(static write => write.Key).Any(static key => key.Value > 1))
             throw ApiException.Validation("Provided list of item keys contains duplicates");
 
-        await Task.WhenAll(members.Select(static member => member.Run())).ConfigureAwait(false);
+        var throttled = await call.Admission.EnterEach(members.SelectMany(static member => member.Costs))
+            .ConfigureAwait(false);
+        await Task.WhenAll(members.Select(member => member.Run(throttled))).ConfigureAwait(false);
         call.Response.WriteObjects("Responses", members, static member => member.Respond());
         capacity.WriteListTo(call.Response);
     }
@@ -47,6 +49,9 @@ internal static class StatementBatch
 
         public ItemWrite? Write { get; private set; }
 
+        public (TableDefinition Table, int Cost)[] Costs =>
+            _target is (var table, _) ? [(table, Write is null ? CallCost.Read : CallCost.Of(Write))] : [];
+
         public Task Prepare() => Try(async () =>
         {
             Statement = request.Parse();
@@ -55,9 +60,9 @@ internal static class StatementBatch
             _target = (table, Write?.Key ?? table.KeyOf(Statement.ToKey(table, nameof(BatchExecuteStatement))));
         });
 
-        public Task Run() => Try(async () =>
+        public Task Run(Dictionary<string, ApiException> throttled) => Try(async () =>
         {
-            if (_target is not (_, var key)) return;
+            if (_target is not var (table, key) || throttled.TryGetValue(table.Name, out _error)) return;
             var needsOldItem = Statement!.Returning is not null || capacity.IsRequested;
             if (Write is null) _found = await call.Items.Read(key, call.Remaining).ConfigureAwait(false);
             else _change = await call.Items.Apply(call, Write, needsOldItem).ConfigureAwait(false);

@@ -18,6 +18,7 @@ internal static class StatementOperations
         if (statement.Kind == StatementKind.Select)
         {
             var target = await ReadTarget.Find(call.Catalog, statement.Table, statement.Index).ConfigureAwait(false);
+            await call.Admission.Enter(target.Table, CallCost.Page).ConfigureAwait(false);
             await new SelectPage(call, request, statement, target, limit, capacity).Respond(token)
                 .ConfigureAwait(false);
         }
@@ -26,6 +27,7 @@ internal static class StatementOperations
             if (token is not null) throw SelectPosition.Invalid();
             var table = await call.Catalog.Get(statement.Table).ConfigureAwait(false);
             var write = request.WriteOf(statement, table).On(table);
+            await call.Admission.Enter(table, CallCost.Of(write)).ConfigureAwait(false);
             var needsOldItem = statement.Returning is not null || capacity.IsRequested;
             var change = await call.Items.Apply(call, write, needsOldItem).ConfigureAwait(false);
             call.Response.WriteStartArray("Items");

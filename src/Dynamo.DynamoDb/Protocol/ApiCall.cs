@@ -26,6 +26,8 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
 
     public Sweeper Sweeper => service.Sweeper;
 
+    public CallAdmission Admission { get; } = new(service.Admission);
+
     /// <summary>The request's top-level object.</summary>
     public RequestReader Request => request;
 

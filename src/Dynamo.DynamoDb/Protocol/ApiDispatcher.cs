@@ -95,8 +95,12 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
                 : keys is not null ? new Authorization(keys, operation) : null;
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization };
-            await service.Run(operation, request, response.Json).ConfigureAwait(false);
-            bytes = operation.HasOutput ? response.Complete() : default;
+            var running = service.Run(operation, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"]);
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            error = running.Exception?.InnerException as ApiException;
+            if (error is null) await running.ConfigureAwait(false);
+            else response.WriteError(error);
+            bytes = error is not null || operation.HasOutput ? response.Complete() : default;
         }
 #pragma warning disable CA1031 // Every failure must reach the client as an error of the protocol.
         catch (Exception ex)
@@ -111,6 +115,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             json?.Dispose();
             Interlocked.Decrement(ref _inFlight);
         }
+
+        if (error?.Code == "ThrottlingException") await service.Admission.PaceRejection().ConfigureAwait(false);
 
         // A TCP load balancer can move a client to another node only when it reconnects.
         if (error is { Status: >= 500 } && WhyIsolated() is not null) http.Response.Headers.Connection = "close";

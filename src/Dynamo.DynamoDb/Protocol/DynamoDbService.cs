@@ -19,6 +19,8 @@ internal sealed class DynamoDbService
         _log = log;
         RequestTimeout = requestTimeout;
         Catalog = new Catalog(node, time);
+        Admission = new TableAdmission(
+            node, time, NodeSettings.Standard with { RequestTimeout = requestTimeout }, maxCalls: int.MaxValue);
         Items = new ItemStore(node, time);
         Histories = new Histories(new SweepStore(node), Catalog, time, requestTimeout);
         Sweeper = new Sweeper(this, Warn);
@@ -34,6 +36,8 @@ internal sealed class DynamoDbService
     /// <summary>The time for which a stream's records can be read.</summary>
     public TimeSpan StreamRetention { get; init; } = NodeSettings.Standard.StreamRetention;
 
+    public TableAdmission Admission { get; init; }
+
     public Catalog Catalog { get; }
 
     public Histories Histories { get; }
@@ -43,10 +47,12 @@ internal sealed class DynamoDbService
     public Sweeper Sweeper { get; }
 
     /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
-    public Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response) =>
-        WhyUnavailable() is { } reason
-            ? throw ApiException.Unavailable(reason)
-            : operation.Run(new ApiCall(this, request, response));
+    public Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response, string? invocationId = null)
+    {
+        if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
+        var call = new ApiCall(this, request, response) { InvocationId = invocationId };
+        return call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
+    }
 
     /// <summary>Returns the reason why the node cannot serve calls, or null if it can.</summary>
     public string? WhyUnavailable()

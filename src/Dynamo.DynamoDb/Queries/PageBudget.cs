@@ -48,5 +48,6 @@ internal sealed class PageBudget(
     {
         capacity.AddRead(target.Table, _projectedBytes - _chargedBytes, isConsistent, target.Index);
         _chargedBytes = _projectedBytes;
+        call.Admission.OnPageRead(Evaluated, _readBytes);
     }
 }

@@ -43,6 +43,7 @@ internal sealed class PageRequest
             throw ApiException.Validation("Consistent reads are not supported on global secondary indexes");
         selection.CheckAvailableIn(target);
         if (start is not null) target.CheckStartingKey(start);
+        await _call.Admission.Enter(target.Table, CallCost.Page).ConfigureAwait(false);
         return new PageReader(_call, this, target, selection, expressions, start);
     }
 }

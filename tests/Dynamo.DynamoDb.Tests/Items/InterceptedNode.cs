@@ -69,7 +69,8 @@ internal sealed class InterceptedNode
         {
             writer.WriteStartObject();
             var request = new RequestReader(JsonElement.Parse(json.Replace('\'', '"')));
-            await operation(new ApiCall(_service, request, writer));
+            var call = new ApiCall(_service, request, writer);
+            await call.Admission.LeaveAfter(operation(call)).Unwrap();
             writer.WriteEndObject();
         }
 

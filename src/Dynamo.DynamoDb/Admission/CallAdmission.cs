@@ -1,0 +1,62 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The tickets of one call. An operation on items is admitted after validation, and before any work.</summary>
+internal sealed class CallAdmission(TableAdmission admission)
+{
+    private readonly List<Ticket> _tickets = new(1);
+
+    /// <summary>Waits for the call's turn on a table, and throws if it is throttled.</summary>
+    public ValueTask Enter(TableDefinition table, int cost)
+    {
+        // Throwing is most of the cost of a rejection.
+        var entering = admission.Enter(table.Name, cost);
+        return entering.IsCompletedSuccessfully ? Add(table, entering.Result) : AddLater(table, entering);
+    }
+
+    /// <summary>Waits for the turn on the tables of a transaction's items, and throws if any is throttled.</summary>
+    public async ValueTask EnterAll(IEnumerable<(TableDefinition Table, int Cost)> items)
+    {
+        if ((await EnterEach(items).ConfigureAwait(false)).Values.FirstOrDefault() is { } rejection) throw rejection;
+    }
+
+    /// <summary>Waits for the turn on the tables of a batch's items. Returns the errors by table name.</summary>
+    public async ValueTask<Dictionary<string, ApiException>> EnterEach(
+        IEnumerable<(TableDefinition Table, int Cost)> items)
+    {
+        Dictionary<string, ApiException> rejections = [];
+        var costs = items.AggregateBy(static item => item.Table.Name, 0, static (sum, item) => sum + item.Cost);
+
+        // All calls enter in the same order, so that no two wait for each other.
+        foreach (var (table, cost) in costs.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
+        {
+            if (await admission.Enter(table, cost).ConfigureAwait(false) is { } ticket) _tickets.Add(ticket);
+            else rejections[table] = TableAdmission.Rejection(table);
+        }
+
+        return rejections;
+    }
+
+    /// <summary>Records how much the call's page has read, as an estimate for the table's next pages.</summary>
+    public void OnPageRead(int items, long bytes)
+    {
+        if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfPage(items, bytes);
+    }
+
+    /// <summary>Releases the call's turns once its operation has ended, and returns that operation.</summary>
+    public async Task<Task> LeaveAfter(Task operation)
+    {
+        await operation.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var ticket in _tickets) admission.Leave(ticket, operation.IsCompletedSuccessfully);
+        return operation;
+    }
+
+    private async ValueTask AddLater(TableDefinition table, ValueTask<Ticket?> entering) =>
+        await Add(table, await entering.ConfigureAwait(false)).ConfigureAwait(false);
+
+    private ValueTask Add(TableDefinition table, Ticket? ticket)
+    {
+        if (ticket is null) return ValueTask.FromException(TableAdmission.Rejection(table.Name));
+        _tickets.Add(ticket);
+        return ValueTask.CompletedTask;
+    }
+}

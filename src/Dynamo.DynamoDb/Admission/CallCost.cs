@@ -1,0 +1,20 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Estimates of the work that calls cause, in requests for one small item.</summary>
+internal static class CallCost
+{
+    public const int Read = 1;
+
+    /// <summary>The placeholder for a page, whose cost is estimated from the table's recent pages.</summary>
+    public const int Page = 0;
+
+    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10, MaxOfPage = 32;
+
+    /// <summary>Returns the cost of a write. Publishing its change takes about as much work again.</summary>
+    public static int Of(ItemWrite write) =>
+        (1 + (write.Parameters.Attributes.Size / BytesPerUnit)) * (write.Table.IsCapturing ? 2 : 1);
+
+    /// <summary>Returns the cost of a page that has evaluated the given items.</summary>
+    public static int OfPage(int items, long bytes) =>
+        (int)Math.Min(MaxOfPage, 1 + Math.Max(items / ItemsPerUnit, bytes / BytesPerUnit));
+}

@@ -1,0 +1,164 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Decides which of a node's calls run, wait or are throttled, with one queue for each table.</summary>
+/// <remarks>
+/// It is not thread-safe, and all times are monotonic. docs/design/overload.md gives the reasons for its rules.
+/// </remarks>
+/// <param name="settings">The node's settings.</param>
+/// <param name="maxWaiting">The most calls that may wait, for all tables together.</param>
+internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
+{
+    // The limit of a table without neighbours, as a multiple of the shared one, during a burst and during overload.
+    private const int BurstFactor = 4, OverloadFactor = 2;
+
+    // A larger call takes longer, so it counts towards the limit for longer.
+    private const int CostPerLease = 24;
+
+    private readonly CostLimit _limit = new(settings);
+    private readonly Dictionary<string, TableQueue> _tables = new(StringComparer.Ordinal);
+    private readonly List<TableQueue> _backlogged = [];
+    private readonly PriorityQueue<Ticket, TimeSpan> _leases = new();
+    private readonly Queue<Ticket> _decided = [];
+    private int _cost, _activeTables, _waiting;
+    private TableQueue? _lastUsed;
+    private TimeSpan _prunedAt, _sharedUntil;
+
+    /// <summary>Whether any call waits, so that <see cref="Advance"/> must be called regularly.</summary>
+    public bool HasWaiting => _waiting > 0;
+
+    private TimeSpan BurstWait => settings.RequestTimeout / 2;
+
+    /// <summary>Returns a call's ticket, which is already admitted or throttled unless the call has to wait.</summary>
+    public Ticket Enter(string name, int cost, TimeSpan now)
+    {
+        Advance(now);
+        if (!_tables.TryGetValue(name, out var table)) _tables.Add(name, table = new TableQueue());
+        if (_lastUsed is { } other && other != table) _sharedUntil = other.UsedAt + BurstWait;
+        _lastUsed = table;
+        table.UsedAt = now;
+        var ticket = new Ticket(table, cost, now);
+        if (table.Waiting.Count == 0 && Fits(ticket, now))
+        {
+            Start(ticket, now);
+        }
+        else if ((_waiting >= maxWaiting && table.Waiting.Count >= settings.MinRequestsInFlight)
+            || (now < table.SheddingUntil && table.Delay(now) > settings.QueueTarget * 2))
+        {
+            ticket.State = TicketState.Throttled;
+            if (now < table.SheddingUntil) table.SheddingUntil = now + BurstWait;
+        }
+        else
+        {
+            if (table.Waiting.Count == 0) _backlogged.Add(table);
+            table.Waiting.AddLast(ticket.Node);
+            _waiting++;
+        }
+
+        return ticket;
+    }
+
+    /// <summary>Ends an admitted call.</summary>
+    /// <param name="ticket">The call's ticket.</param>
+    /// <param name="hasSucceeded">Whether the call's duration is a measure of the load.</param>
+    /// <param name="distance">The part of that duration that distant nodes explain.</param>
+    /// <param name="now">The current time.</param>
+    public void Leave(Ticket ticket, bool hasSucceeded, TimeSpan distance, TimeSpan now)
+    {
+        Release(ticket);
+        if (ticket.PageCost is { } cost) ticket.Table.PageCost += (cost - ticket.Table.PageCost) / 4;
+        if (hasSucceeded) _limit.OnCompleted(ticket.Cost, now - ticket.Since - distance, _cost + ticket.Cost, now);
+        Advance(now);
+    }
+
+    /// <summary>Admits the waiting calls that fit, and throttles those that have waited too long.</summary>
+    public void Advance(TimeSpan now)
+    {
+        // A call that outlasts its lease probably waits for a lock, a stalled log or a failed node.
+        while (_leases.TryPeek(out var first, out var end) && (first.IsReleased || end <= now))
+            Release(_leases.Dequeue());
+        for (var i = _backlogged.Count - 1; i >= 0; i--) ThrottleOverdue(_backlogged[i], now);
+        while (NextToStart(now) is { } next)
+        {
+            Dequeue(next);
+            Start(next, now);
+        }
+
+        if (now - _prunedAt < settings.RequestTimeout) return;
+        foreach (var (name, table) in _tables)
+            if (table is { Cost: 0, Waiting.Count: 0 } && table.UsedAt < _prunedAt) _tables.Remove(name);
+        _prunedAt = now;
+    }
+
+    /// <summary>Returns a ticket whose wait has ended, or null.</summary>
+    public Ticket? TakeDecided() => _decided.TryDequeue(out var ticket) ? ticket : null;
+
+    private void ThrottleOverdue(TableQueue table, TimeSpan now)
+    {
+        while (table.Delay(now) > (now < table.SheddingUntil ? settings.ReplicaTimeout : BurstWait))
+        {
+            var ticket = table.Waiting.First!.Value;
+            Dequeue(ticket);
+            ticket.State = TicketState.Throttled;
+            table.SheddingUntil = now + BurstWait;
+        }
+    }
+
+    // Behind a long queue every call would be late, so the newest goes first (adaptive LIFO).
+    private Ticket? NextToStart(TimeSpan now)
+    {
+        Ticket? best = null;
+        foreach (var table in _backlogged)
+        {
+            var isLong = table.Delay(now) > settings.ReplicaTimeout * 2;
+            var next = (isLong ? table.Waiting.Last : table.Waiting.First)!.Value;
+            if (Fits(next, now) && (best is null || table.Cost < best.Table.Cost)) best = next;
+        }
+
+        return best;
+    }
+
+    private bool Fits(Ticket ticket, TimeSpan now)
+    {
+        var (table, cost, limit) = (ticket.Table, CostOf(ticket), _limit.Value);
+        if (table.Cost == 0) return true;
+        if (now >= _sharedUntil) return _cost + cost <= limit * FactorOf(table, now);
+
+        // A table below its equal share never waits for the calls of another.
+        return table.Cost + cost <= Math.Min(limit * 3 / 4, _cost + cost <= limit ? limit : limit / _activeTables);
+    }
+
+    private int FactorOf(TableQueue table, TimeSpan now) =>
+        now < _sharedUntil ? 1 : now < table.SheddingUntil ? OverloadFactor : BurstFactor;
+
+    // The largest call leaves room for small ones on the same table.
+    private int CostOf(Ticket ticket) => Math.Clamp(_limit.Value / 2, 1, ticket.Estimate);
+
+    private void Dequeue(Ticket ticket)
+    {
+        ticket.Table.Waiting.Remove(ticket.Node);
+        if (ticket.Table.Waiting.Count == 0) _backlogged.Remove(ticket.Table);
+        _waiting--;
+        _decided.Enqueue(ticket);
+    }
+
+    private void Start(Ticket ticket, TimeSpan now)
+    {
+        if (ticket.Table.Cost == 0) _activeTables++;
+        ticket.State = TicketState.Admitted;
+        ticket.Since = now;
+        ticket.Cost = CostOf(ticket);
+        ticket.Table.Cost += ticket.Cost;
+        _cost += ticket.Cost;
+        var lease = settings.ReplicaTimeout * FactorOf(ticket.Table, now) * (1 + (ticket.Cost / CostPerLease));
+        _leases.Enqueue(ticket, now + lease);
+    }
+
+    private void Release(Ticket ticket)
+    {
+        if (ticket.IsReleased) return;
+        ticket.IsReleased = true;
+        _cost -= ticket.Cost;
+        ticket.Table.Cost -= ticket.Cost;
+        if (ticket.Table.Cost == 0) _activeTables--;
+    }
+}

@@ -1,0 +1,95 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A node's admission control for calls on items, which runs a <see cref="FairQueue"/>. Thread-safe.</summary>
+/// <param name="node">The node.</param>
+/// <param name="time">The clock.</param>
+/// <param name="settings">The node's settings.</param>
+/// <param name="maxCalls">The most calls that the endpoint serves at once.</param>
+internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSettings settings, int maxCalls)
+{
+    // A conditional write takes a read, a prepare and an accept.
+    private const int RoundTrips = 3;
+    private const int MaxPromptRejectionsPerSecond = 200;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan RejectionDelay = TimeSpan.FromMilliseconds(700);
+
+    private readonly Lock _lock = new();
+    private readonly long _startedAt = time.GetTimestamp();
+
+    // The waiting calls of a busy table must leave room at the endpoint for those of other tables.
+    private readonly FairQueue _queue = new(settings, maxCalls - (maxCalls / 8));
+    private bool _isTicking;
+    private (long Second, int Count) _rejections;
+
+    private TimeSpan Now => time.GetElapsedTime(_startedAt);
+
+    /// <summary>Returns the error for a call that was not admitted.</summary>
+    public static ApiException Rejection(string table) => ApiException.Throttling(
+        $"The table {table} receives more requests than the cluster can serve. The request had no effect. "
+        + "Retry with backoff, or add nodes.");
+
+    /// <summary>Waits for a call's turn. Returns the ticket for <see cref="Leave"/>, or null if throttled.</summary>
+    public async ValueTask<Ticket?> Enter(string table, int cost)
+    {
+        Ticket ticket;
+        lock (_lock)
+        {
+            ticket = _queue.Enter(table, cost, Now);
+            if (ticket.State == TicketState.Waiting) ticket.Decided = new TaskCompletionSource();
+            ResumeDecided();
+            if (_queue.HasWaiting && !_isTicking) _ = TickWhileCallsWait();
+        }
+
+        if (ticket.Decided is { } decided) await decided.Task.ConfigureAwait(false);
+        if (ticket.State == TicketState.Admitted) return ticket;
+        node.Telemetry()?.RecordThrottled(table);
+        return null;
+    }
+
+    /// <summary>Ends an admitted call.</summary>
+    public void Leave(Ticket ticket, bool hasSucceeded)
+    {
+        var distance = node.View() is { Ways.IsEmpty: false } view ? view.Ways.Keys.Max(view.WayTo) : TimeSpan.Zero;
+        lock (_lock)
+        {
+            _queue.Leave(ticket, hasSucceeded, distance * RoundTrips, Now);
+            ResumeDecided();
+        }
+    }
+
+    /// <summary>Completes when a throttling error may be sent, which is at once unless there are very many.</summary>
+    /// <remarks>Clients that retry without backoff would otherwise spend the node's CPU on rejections.</remarks>
+    public Task PaceRejection()
+    {
+        lock (_lock)
+        {
+            var second = (long)Now.TotalSeconds;
+            _rejections = (second, second == _rejections.Second ? _rejections.Count + 1 : 1);
+            if (_rejections.Count <= MaxPromptRejectionsPerSecond) return Task.CompletedTask;
+        }
+
+        return Task.Delay(RejectionDelay, time);
+    }
+
+    private void ResumeDecided()
+    {
+        while (_queue.TakeDecided() is { } ticket) TableRuntime.Current.Post(ticket.Decided!.SetResult);
+    }
+
+    private async Task TickWhileCallsWait()
+    {
+        _isTicking = true;
+        while (true)
+        {
+            await Task.Delay(Tick, time).ConfigureAwait(false);
+            lock (_lock)
+            {
+                _queue.Advance(Now);
+                ResumeDecided();
+                _isTicking = _queue.HasWaiting;
+                if (!_isTicking) return;
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The place of one call in a table's queue.</summary>
+internal sealed class Ticket(TableQueue table, int cost, TimeSpan arrivedAt)
+{
+    public TableQueue Table => table;
+
+    public LinkedListNode<Ticket> Node => field ??= new(this);
+
+    public TicketState State { get; set; }
+
+    /// <summary>The time of the call's arrival while it waits, and afterwards that of its admission.</summary>
+    public TimeSpan Since { get; set; } = arrivedAt;
+
+    /// <summary>The expected cost.</summary>
+    public int Estimate => cost == CallCost.Page ? (int)Math.Round(table.PageCost) : cost;
+
+    /// <summary>The cost that counts towards the limit while the call runs.</summary>
+    public int Cost { get; set; }
+
+    /// <summary>Whether the call no longer counts towards the limit.</summary>
+    public bool IsReleased { get; set; }
+
+    /// <summary>The actual cost of the call's page, or null if it has read none.</summary>
+    public int? PageCost { get; set; }
+
+    /// <summary>The signal for the end of the wait, or null if the call did not have to wait.</summary>
+    public TaskCompletionSource? Decided { get; set; }
+}
+
+internal enum TicketState
+{
+    Waiting,
+    Admitted,
+    Throttled,
+}
+
+/// <summary>The state of one table in a <see cref="FairQueue"/>.</summary>
+internal sealed class TableQueue
+{
+    public LinkedList<Ticket> Waiting { get; } = [];
+
+    /// <summary>The total cost of the running calls.</summary>
+    public int Cost { get; set; }
+
+    /// <summary>The moving average of the cost of a page.</summary>
+    public double PageCost { get; set; } = 16;
+
+    public TimeSpan UsedAt { get; set; }
+
+    /// <summary>The time until which a queue counts as overload, and not as a burst.</summary>
+    public TimeSpan SheddingUntil { get; set; }
+
+    /// <summary>Returns how long the oldest call has waited.</summary>
+    public TimeSpan Delay(TimeSpan now) => now - (Waiting.First?.Value.Since ?? now);
+}

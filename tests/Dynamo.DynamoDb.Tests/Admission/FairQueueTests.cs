@@ -1,0 +1,109 @@
+using Dynamo.Core;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>Runs the queue before a first-come, first-served cluster that does one unit of work per ms.</summary>
+public class FairQueueTests
+{
+    private readonly FairQueue _queue = new(NodeSettings.Standard, maxWaiting: 896);
+    private readonly Dictionary<Ticket, Call> _calls = [];
+    private readonly PriorityQueue<Ticket, int> _running = new();
+    private int _now, _busyUntil;
+
+    private TimeSpan Now => TimeSpan.FromMilliseconds(_now);
+
+    [Fact]
+    public void A_burst_is_served_without_throttling()
+    {
+        for (var i = 0; i < 1000; i++) Send("t", cost: 2);
+        Run(seconds: 3, static () => { });
+
+        Assert.Equal(1000, Calls("t").Count(static call => call.IsServed));
+    }
+
+    [Fact]
+    public void An_overload_keeps_the_peak_rate_throttles_the_rest_at_once_and_ends_with_its_cause()
+    {
+        Run(seconds: 20, () => Send("t", cost: 3));
+        Run(seconds: 3, () => Every(6, "t", cost: 3));
+        Run(seconds: 1, static () => { });
+
+        var during = Calls("t").Where(static call => call.SentAt is >= 10_000 and < 20_000).ToList();
+        Assert.InRange(during.Count(static call => call is { IsServed: true, Took: <= 1000 }), 3100, 3500);
+        Assert.Equal(0, during.Where(static call => !call.IsServed).Max(static call => call.Took));
+        var after = Calls("t").Where(static call => call.SentAt >= 22_000).ToList();
+        Assert.DoesNotContain(after, static call => !call.IsServed);
+        Assert.Equal(3, after.Max(static call => call.Took));
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(25)]
+    public void A_busy_table_neither_throttles_nor_starves_its_neighbour(int cost)
+    {
+        Run(seconds: 10, () =>
+        {
+            Every(10, "quiet", cost: 1);
+            Send("busy", cost);
+        });
+        Run(seconds: 1, static () => { });
+
+        Assert.Contains(Calls("busy"), static call => !call.IsServed);
+        Assert.Equal(1000, Calls("quiet").Count(static call => call is { IsServed: true, Took: < 150 }));
+    }
+
+    [Fact]
+    public void Calls_that_hang_in_an_outage_throttle_no_others()
+    {
+        Run(seconds: 20, () =>
+        {
+            Every(10, "t", cost: 2);
+            if (_now % 10 == 5) Send("t", cost: 2, hangs: true);
+        });
+        Run(seconds: 1, static () => { });
+
+        Assert.Equal(2000, Calls("t").Count(static call => call is { IsServed: true, Took: < 300 }));
+    }
+
+    private IEnumerable<Call> Calls(string table) => _calls.Values.Where(call => call.Table == table);
+
+    private void Every(int milliseconds, string table, int cost)
+    {
+        if (_now % milliseconds == 0) Send(table, cost);
+    }
+
+    private void Send(string table, int cost, bool hangs = false)
+    {
+        var ticket = _queue.Enter(table, cost, Now);
+        _calls[ticket] = new Call(table, _now, hangs);
+        if (ticket.State != TicketState.Waiting) OnDecided(ticket);
+    }
+
+    private void OnDecided(Ticket ticket)
+    {
+        if (ticket.State == TicketState.Throttled) End(ticket, isServed: false);
+        else if (!_calls[ticket].Hangs)
+            _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + ticket.Estimate);
+    }
+
+    private void End(Ticket ticket, bool isServed) =>
+        _calls[ticket] = _calls[ticket] with { IsServed = isServed, Took = _now - _calls[ticket].SentAt };
+
+    private void Run(int seconds, Action eachMillisecond)
+    {
+        for (var end = _now + (seconds * 1000); _now < end; _now++)
+        {
+            while (_running.TryPeek(out var ticket, out var doneAt) && doneAt <= _now)
+            {
+                _queue.Leave(_running.Dequeue(), hasSucceeded: true, TimeSpan.Zero, Now);
+                End(ticket, isServed: true);
+            }
+
+            eachMillisecond();
+            _queue.Advance(Now);
+            while (_queue.TakeDecided() is { } decided) OnDecided(decided);
+        }
+    }
+
+    private sealed record Call(string Table, int SentAt, bool Hangs, bool IsServed = false, int Took = 0);
+}
