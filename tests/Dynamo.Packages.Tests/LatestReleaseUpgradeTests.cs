@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>A rolling upgrade from the latest release, while clients use tables, consistent keys and a watch.</summary>
+/// <summary>A rolling upgrade from the latest release under load on a table, its stream, keys and a watch.</summary>
 [Collection(PackageFixture.Collection)]
 public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
@@ -61,6 +61,7 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         await stopWrites.CancelAsync();
         await Task.WhenAll(writes, tableWrites);
 
+        await tables.VerifyStream(output.WriteLine);
         await tables.Verify();
         foreach (var key in _created.Keys) Assert.Equal(key, await client.ReadAsync<string>(Bucket, key));
         var count = await client.ReadAsync<int>(Bucket, "counter");
@@ -70,6 +71,9 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         await stopWatch.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
 
+        await RollBackByCopy(oldProgram);
+        await tables.Verify();
+
         async Task WaitForWrites()
         {
             var (target, before) = (_created.Count + 20, tables.Acknowledged);
@@ -78,6 +82,21 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
                 "every node commits more transactions",
                 () => tableWrites.IsCompleted || tables.Acknowledged.Zip(before, (now, then) => now - then).Min() >= 5);
         }
+    }
+
+    // Only this version's command is certain to read its backups, so it must be able to write to the older nodes.
+    private async Task RollBackByCopy(string oldProgram)
+    {
+        var (url, backups) = (_cluster.Url(0, "/").ToString(), Path.Combine(outside.Folder, "after-upgrade"));
+        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", url);
+        await outside.Run(outside.Tool, "backup", "--all", "--to", backups, "--url", url);
+        _cluster.Wipe();
+        for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
+        await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
+        await Eventually("the old nodes use their protocol level", UsesNewestLevel);
+        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", url);
+        await outside.Run(outside.Tool, "copy", "--from", backups, "--url", url, "--notes", $"{backups}.notes");
+        await outside.Run(outside.Tool, "copy", "--from", backups, "--url", url, "--verify");
     }
 
     private async Task<bool> CreateType()

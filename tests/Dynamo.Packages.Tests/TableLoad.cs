@@ -7,11 +7,12 @@ using Item = System.Collections.Generic.Dictionary<string, Amazon.DynamoDBv2.Mod
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>Writes to an indexed table through every node, and checks the table against the responses.</summary>
+/// <summary>Writes to an indexed table through every node, and checks the table and its stream.</summary>
 internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
 {
     private const string Total = "orders", Hits = "hits";
     private readonly SdkConnections _nodes = new(new SocketsHttpHandler(), urls);
+    private readonly StreamMirror _mirror = new();
     private readonly ConcurrentDictionary<long, RegisterOutcome> _orders = new(), _hits = new();
 
     /// <summary>The number of transactions that each node has acknowledged.</summary>
@@ -25,17 +26,24 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
 
     public Task CreateTable() => Retry(0, static async client =>
     {
-        // 0.5.0 rejects a table with a stream.
         var request = ChaosTable.Create();
-        request.StreamSpecification = null;
         if ((await client.ListTablesAsync()).TableNames is null or []) await client.CreateTableAsync(request);
         var table = (await client.DescribeTableAsync(ChaosTable.Name)).Table;
         return table.TableStatus == TableStatus.ACTIVE ? table : null!;
     });
 
     /// <summary>Runs one writer for each node, so that different versions contend for the same items.</summary>
-    public Task Run(CancellationToken stop) =>
-        Task.WhenAll(Enumerable.Range(0, _nodes.Count).Select(node => Write(node, stop)));
+    /// <remarks>The stream is read through random nodes, so each version gets the other's iterators.</remarks>
+    public async Task Run(CancellationToken stop)
+    {
+        await _mirror.Open(_nodes, stop);
+        var writers = Enumerable.Range(0, _nodes.Count).Select(node => Write(node, stop));
+        await Task.WhenAll([_mirror.Run(_nodes.Count, seed: 1, stop), .. writers]);
+    }
+
+    /// <summary>Checks that the stream has had each change of the table once, in its item's order.</summary>
+    public async Task VerifyStream(Action<string> log) =>
+        Assert.Empty(await _mirror.Finish(() => Scan(0, null), log, CancellationToken.None));
 
     public async Task Verify()
     {

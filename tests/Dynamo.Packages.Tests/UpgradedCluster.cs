@@ -28,11 +28,22 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, b
         var members = Enumerable.Range(0, Nodes).Select(i => $"\"node{i + 1}@{RemoteAddressOf(i)}\"");
         var arguments = LaunchedProcess.NodeArguments(
             $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
-            $"dynamo.storage.folder={Path.Combine(folder, $"upgraded{_port + node}")}",
+            $"dynamo.storage.folder={FolderOf(node)}",
             $"dynamo.cluster.members=[{string.Join(',', members)}]");
         if (servesTables) arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
         _nodes[node] = new LaunchedProcess(["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"));
+    }
+
+    /// <summary>Kills every node, and deletes its data directory.</summary>
+    public void Wipe()
+    {
+        for (var node = 0; node < Nodes; node++)
+        {
+            _nodes[node]?.Dispose();
+            _nodes[node] = null;
+            Directory.Delete(FolderOf(node), recursive: true);
+        }
     }
 
     /// <summary>Stops a node with SIGTERM, and returns its exit code.</summary>
@@ -63,6 +74,8 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, b
         Http.Dispose();
         output.WriteLine(string.Join('\n', _log));
     }
+
+    private string FolderOf(int node) => Path.Combine(folder, $"upgraded{_port + node}");
 
     private string RemoteAddressOf(int node) => $"127.0.0.1:{_port + 10_000 + node}";
 }
