@@ -25,6 +25,10 @@ public sealed class DynamoPersistenceOptions
     /// <summary>Whether to log the order of events, for queries across entities; by default false.</summary>
     public bool? GlobalQueries { get; set; }
 
+    /// <summary>Whether global queries return an acknowledged event before all later ones; by default false.</summary>
+    /// <remarks>Writes and recoveries then wait for the log, and need a majority in every partition.</remarks>
+    public bool? CausalOrder { get; set; }
+
     /// <summary>The time between the polls of a live query; by default 1 s.</summary>
     public TimeSpan? QueryRefreshInterval { get; set; }
 
@@ -69,6 +73,7 @@ public sealed class DynamoPersistenceOptions
             Add($"{section}.bucket", Bucket);
             Add($"{section}.max-value-bytes", MaxValueBytes is { } bytes ? $"{bytes}" : null);
             Add($"{section}.global-queries", GlobalQueries is { } isOn ? isOn ? "on" : "off" : null);
+            Add($"{section}.causal-order", CausalOrder is { } isCausal ? isCausal ? "on" : "off" : null);
         }
 
         Add($"{ReadJournalId}.class", $"{typeof(DynamoReadJournalProvider).FullName}, Dynamo.Persistence");

@@ -33,6 +33,7 @@ public static class DynamoPersistence
           bucket = akka
           max-value-bytes = 1048576
           global-queries = off
+          causal-order = off
         }
         akka.persistence.journal.dynamo {
           class = "Dynamo.Persistence.DynamoJournal, Dynamo.Persistence"

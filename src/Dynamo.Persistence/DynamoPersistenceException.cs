@@ -32,9 +32,12 @@ public enum PersistenceFault
     /// <summary>The bucket type is missing or unsuitable, or the settings do not match the cluster's.</summary>
     Misconfigured,
 
-    /// <summary>A <see cref="JournalImport"/> could not read its source, or the target differs from it.</summary>
+    /// <summary>A <see cref="JournalImport"/> could not read or verify an entity, or has not finished.</summary>
     ImportFailed,
 
     /// <summary>A query's offset is not from the journal's current log, for example after a restore.</summary>
     InvalidOffset,
+
+    /// <summary>A query needs a part of the journal's log that has been trimmed.</summary>
+    OffsetTrimmed,
 }

@@ -44,16 +44,19 @@ internal sealed class PluginSettings
             : throw new ConfigurationException(
                 $"{DynamoPersistence.ConfigPath}.max-value-bytes is {limit}. Set it to between 4KiB and 16MiB.");
 
-        GlobalQueries = SourceOf(GlobalQueriesName).GetString(GlobalQueriesName, "")?.ToUpperInvariant() switch
-        {
-            "ON" or "TRUE" or "YES" => true,
-            "OFF" or "FALSE" or "NO" => false,
-            _ => throw new ConfigurationException($"{GlobalQueriesPath} must be on or off."),
-        };
+        GlobalQueries = IsOn(GlobalQueriesName);
+        CausalOrder = IsOn("causal-order");
         if (GlobalQueries && MaxValueBytes > Capture.MaxBytes)
             throw new ConfigurationException(
                 $"{DynamoPersistence.ConfigPath}.max-value-bytes is {limit}. With {GlobalQueriesName}, set it to at "
                 + "most 4MiB.");
+
+        bool IsOn(string setting) => SourceOf(setting).GetString(setting, "")?.ToUpperInvariant() switch
+        {
+            "ON" or "TRUE" or "YES" => true,
+            "OFF" or "FALSE" or "NO" => false,
+            _ => throw new ConfigurationException($"{DynamoPersistence.ConfigPath}.{setting} must be on or off."),
+        };
     }
 
     public IReadOnlyList<string> Contacts { get; }
@@ -70,6 +73,9 @@ internal sealed class PluginSettings
 
     /// <summary>Whether the bucket must have a log, for queries across entities.</summary>
     public bool GlobalQueries { get; }
+
+    /// <summary>Whether writes and recoveries wait until the log has their events.</summary>
+    public bool CausalOrder { get; }
 
     /// <summary>The serializer for types without a binding, or null for the actor system's.</summary>
     public string? Serializer { get; }

@@ -1,7 +1,5 @@
 using Akka.Actor;
-using Akka.Configuration;
 using Akka.Persistence;
-using Akka.Persistence.Journal;
 
 namespace Dynamo.Persistence;
 
@@ -12,22 +10,21 @@ internal sealed class EntityImporter
 
     private readonly string _writerId = Guid.NewGuid().ToString();
     private readonly ExtendedActorSystem _system;
-    private readonly ImportSource _source;
-    private readonly EventAdapters _adapters;
+    private readonly ImportRun _run;
+    private readonly ImportSource _events;
+    private readonly PluginReader _source, _target;
     private readonly ItemStore _eventItems, _snapshotItems;
     private readonly EventReader _reader;
     private readonly EventWriter _writer;
     private readonly SnapshotItems _snapshots;
 
-    public EntityImporter(ExtendedActorSystem system, JournalImport import)
+    public EntityImporter(ExtendedActorSystem system, JournalImport import, ImportTargets targets, ImportRun run)
     {
-        _system = system;
-        _source = new ImportSource(system, import);
-        _eventItems = ItemsOf<DynamoJournal>(import.TargetJournal);
-        _snapshotItems = ItemsOf<DynamoSnapshotStore>(import.TargetSnapshotStore);
-        _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(import.TargetJournal);
-        _reader = new EventReader(_eventItems);
-        _writer = new EventWriter(_eventItems, _reader, new JournalLog(_eventItems)) { IsImport = true };
+        (_system, _run, _eventItems, _reader, _writer) = (system, run, run.Items, run.Reader, run.Writer);
+        _events = new ImportSource(system, import, targets.Journal);
+        _source = _events.Plugins;
+        _target = new PluginReader(system, targets.Journal, targets.SnapshotStore);
+        _snapshotItems = new ItemStore(system, PluginSettings.Of(system, targets.SnapshotStore ?? targets.Journal));
         _snapshots = new SnapshotItems(_snapshotItems);
     }
 
@@ -45,6 +42,7 @@ internal sealed class EntityImporter
         if (head.Highest > highest || head is { Highest: > 0, IsImported: false })
             throw Failed("The target has events for it that are not from this source. Import into an unused bucket.");
 
+        await _run.Reserve(keys, head).ConfigureAwait(false);
         await CopyEvents(keys, head.Highest, lastEvent, highest, cancel).ConfigureAwait(false);
         var (events, first) = await VerifyEvents(keys, lastEvent, cancel).ConfigureAwait(false);
         var snapshots = 0L;
@@ -63,19 +61,15 @@ internal sealed class EntityImporter
         var deletedTo = first - 1 ?? highest;
         if (deletedTo > head.DeletedTo)
             await _writer.Delete(keys, deletedTo, _eventItems.NewDeadline()).ConfigureAwait(false);
+        await VerifyRecovery(keys.Id, latest, lastEvent, highest, cancel).ConfigureAwait(false);
         return (events, snapshots);
     }
 
-    private static DynamoPersistenceException Failed(string message) => new(PersistenceFault.ImportFailed, message);
+    public static DynamoPersistenceException Failed(string message) => new(PersistenceFault.ImportFailed, message);
 
     private static DynamoPersistenceException Differs(string what, long sequenceNr) => Failed(
         $"The {what} {sequenceNr} differs between the source and the target. If the source, the serializers or the "
         + "event adapters have changed since an earlier run, import into an unused bucket.");
-
-    private ItemStore ItemsOf<TPlugin>(string pluginId) =>
-        Type.GetType(_system.Settings.Config.GetString($"{pluginId}.class", "")) == typeof(TPlugin)
-            ? new ItemStore(_system, PluginSettings.Of(_system, pluginId))
-            : throw new ConfigurationException($"The import's target '{pluginId}' must be a {typeof(TPlugin).Name}.");
 
     // Each batch also claims the numbers before its events, so deleted and rejected events become gaps.
     private async Task CopyEvents(EntityKeys keys, long copied, long lastEvent, long highest, CancellationToken cancel)
@@ -83,7 +77,7 @@ internal sealed class EntityImporter
         var limit = _writer.MaxBatchBytes(keys);
         List<byte> records = [];
         var (current, completeBytes) = (copied, 0);
-        await foreach (var stored in SourceEvents(keys, copied, lastEvent, cancel).ConfigureAwait(false))
+        await foreach (var stored in _events.Events(keys.Id, copied, lastEvent, cancel).ConfigureAwait(false))
         {
             // The events into which an adapter has split one share its number, and must be in one batch.
             if (stored.SequenceNr != current) (current, completeBytes) = (stored.SequenceNr, records.Count);
@@ -116,7 +110,7 @@ internal sealed class EntityImporter
     // Compares both sides from the source's first event on. The target's earlier events are deleted afterwards.
     private async Task<(long Count, long? First)> VerifyEvents(EntityKeys keys, long to, CancellationToken cancel)
     {
-        var source = SourceEvents(keys, 0, to, cancel).GetAsyncEnumerator(cancel);
+        var source = _events.Events(keys.Id, 0, to, cancel).GetAsyncEnumerator(cancel);
         await using var disposal = source.ConfigureAwait(false);
         var hasNext = await source.MoveNextAsync().ConfigureAwait(false);
         if (!hasNext) return (0, null);
@@ -151,20 +145,26 @@ internal sealed class EntityImporter
             throw Differs("snapshot", metadata.SequenceNr);
     }
 
-    // A replay returns domain events, which pass through the target's adapters as if they were persisted.
-    private IAsyncEnumerable<StoredEvent> SourceEvents(
-        EntityKeys keys, long after, long to, CancellationToken cancel) =>
-        _source.Events(keys.Id, after, to, cancel).Select(source =>
-        {
-            var (replayed, tags) = source;
-            var adapter = _adapters.Get(replayed.Payload.GetType());
-            var adapted = adapter.ToJournal(replayed.Payload);
-            var tagged = adapted as Tagged?;
-            return new StoredEvent(
-                replayed.SequenceNr, replayed.Timestamp, _writerId, adapter.Manifest(replayed.Payload) ?? "",
-                [.. tags.Union(tagged?.Tags ?? []).Order(StringComparer.Ordinal)],
-                Payload.Of(_system, tagged?.Payload ?? adapted, _eventItems.Settings.Serializer));
-        });
+    // Recovers the entity through the plugins of both sides, as the application does.
+    private async Task VerifyRecovery(
+        string id, SelectedSnapshot? snapshot, long lastEvent, long highest, CancellationToken cancel)
+    {
+        var after = snapshot?.Metadata.SequenceNr ?? 0;
+        var offered = await _target.Snapshot(id, long.MaxValue, cancel).ConfigureAwait(false);
+        if (offered?.Metadata.SequenceNr != snapshot?.Metadata.SequenceNr
+            || !Payload.Comparer(_system, _snapshotItems.Settings.Serializer)
+                .Equals(offered?.Snapshot, snapshot?.Snapshot))
+            throw Differs("snapshot", offered?.Metadata.SequenceNr ?? after);
+        if (await _target.Highest(id, cancel).ConfigureAwait(false) != highest)
+            throw Differs("highest sequence number", highest);
+
+        var payloads = Payload.Comparer(_system, _eventItems.Settings.Serializer);
+        var events = EqualityComparer<IPersistentRepresentation>.Create(
+            (a, b) => a!.SequenceNr == b!.SequenceNr && payloads.Equals(a.Payload, b.Payload));
+        if (!await _source.Events(id, after, lastEvent, cancel)
+            .SequenceEqualAsync(_target.Events(id, after, highest, cancel), events, cancel).ConfigureAwait(false))
+            throw Differs("replay from the event", after + 1);
+    }
 
     private bool IsSame(StoredEvent source, StoredEvent copy) =>
         (source.SequenceNr, source.Timestamp, source.Manifest) == (copy.SequenceNr, copy.Timestamp, copy.Manifest)
@@ -176,9 +176,6 @@ internal sealed class EntityImporter
     private bool IsSame(Payload source, Payload copy, string? serializer)
     {
         var value = copy.ToObject(_system);
-        return Matches(copy) || Matches(Payload.Of(_system, value, serializer));
-
-        bool Matches(Payload other) => (source.SerializerId, source.Manifest) == (other.SerializerId, other.Manifest)
-            && source.Bytes.AsSpan().SequenceEqual(other.Bytes);
+        return source.Matches(copy) || source.Matches(Payload.Of(_system, value, serializer));
     }
 }

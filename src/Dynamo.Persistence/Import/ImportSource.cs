@@ -1,97 +1,123 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
 using Akka.Streams;
 
 namespace Dynamo.Persistence;
 
-/// <summary>Reads entities from other plugins with the messages that a recovery sends.</summary>
+/// <summary>Reads the source's events in the form in which the target must store them.</summary>
 /// <remarks>
-/// The read journal supplies only tags. It may lag, it does not report the highest sequence number after a deletion,
-/// and it need not apply event adapters as a recovery does.
+/// The read journal supplies only tags and offsets. It may lag, it does not report the highest sequence number after a
+/// deletion, and it need not apply event adapters as a recovery does.
 /// </remarks>
-internal sealed class ImportSource(ActorSystem system, JournalImport import)
+internal sealed class ImportSource
 {
-    // A replay has no backpressure, so it is requested in ranges of this many sequence numbers.
-    private const int PageSize = 500;
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+    private readonly ExtendedActorSystem _system;
+    private readonly JournalImport _import;
+    private readonly string _target;
+    private readonly string? _serializer;
+    private readonly EventAdapters _adapters;
+    private readonly Lazy<PluginReader> _unadapted;
 
-    private readonly PersistenceExtension _plugins = Akka.Persistence.Persistence.Instance.Apply(system);
+    public ImportSource(ExtendedActorSystem system, JournalImport import, string targetJournal)
+    {
+        (_system, _import, _target) = (system, import, targetJournal);
+        _serializer = PluginSettings.Of(system, targetJournal).Serializer;
+        _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(targetJournal);
+        Plugins = new PluginReader(system, import.SourceJournal, import.SourceSnapshotStore);
+        _unadapted = new Lazy<PluginReader>(Plugins.WithoutAdapters);
+    }
 
-    public async Task<long> Highest(string id, CancellationToken cancel) =>
-        (await Replay(id, from: 1, to: 0, max: 0, cancel).ConfigureAwait(false)).Highest;
+    public PluginReader Plugins { get; }
 
     /// <summary>Streams the events whose sequence numbers are above one bound and at most another.</summary>
-    public async IAsyncEnumerable<(IPersistentRepresentation Event, string[] Tags)> Events(
+    /// <exception cref="DynamoPersistenceException">The target would recover an event differently.</exception>
+    public async IAsyncEnumerable<StoredEvent> Events(
         string id, long after, long to, [EnumeratorCancellation] CancellationToken cancel)
     {
-        // Skips deleted events. An empty result proves nothing, because an adapter may have dropped the one event.
-        if (to - after > PageSize
-            && (await Replay(id, after + 1, to, max: 1, cancel).ConfigureAwait(false)).Events is [var first, ..])
-            after = first.SequenceNr - 1;
-        for (; after < to; after += PageSize)
+        await foreach (var page in Plugins.Pages(id, after, to, cancel).ConfigureAwait(false))
         {
-            var last = Math.Min(to, after + PageSize);
-            var (events, _) = await Replay(id, after + 1, last, long.MaxValue, cancel).ConfigureAwait(false);
-            if (events.Count == 0) continue;
-            var tags = await Tags(id, after + 1, last, cancel).ConfigureAwait(false);
-            foreach (var replayed in events)
+            var (first, last) = (page[0].SequenceNr, page[^1].SequenceNr);
+            var envelopes = await Envelopes(id, first, last, cancel).ConfigureAwait(false);
+            ILookup<long, IPersistentRepresentation>? originals = null;
+            foreach (var parts in page.GroupBy(static replayed => replayed.SequenceNr))
             {
-                if (tags?.ContainsKey(replayed.SequenceNr) is false)
-                    throw new DynamoPersistenceException(
-                        PersistenceFault.ImportFailed,
-                        $"The source's read journal lacks the event {replayed.SequenceNr}. Check that it reads "
-                        + $"{import.SourceJournal}, and run the import again.");
-                yield return (replayed, tags?[replayed.SequenceNr] ?? []);
+                if (envelopes?.ContainsKey(parts.Key) is false)
+                    throw EntityImporter.Failed(
+                        $"The source's read journal lacks the event {parts.Key}. Check that it reads "
+                        + $"{_import.SourceJournal}, and run the import again.");
+                var events = parts.Select(part => AsPersisted(part, envelopes?[parts.Key])).ToList();
+                if (!Recovers(events, parts, out var cause))
+                {
+                    // A read adapter that both journals have would be applied twice, so it gets the original event.
+                    originals ??= await _unadapted.Value.Events(id, first - 1, last, cancel)
+                        .ToLookupAsync(static original => original.SequenceNr, cancellationToken: cancel)
+                        .ConfigureAwait(false);
+                    events = AsStored(originals[parts.Key], events);
+                    if (!Recovers(events, parts, out _)) throw NotRecoverable(parts.First(), cause);
+                }
+
+                foreach (var stored in events) yield return stored;
             }
         }
     }
 
-    /// <summary>Returns the latest snapshot with at most the given sequence number, or null.</summary>
-    public async Task<SelectedSnapshot?> Snapshot(string id, long to, CancellationToken cancel)
+    // A replay returns domain events, which pass through the target's adapters as if they were persisted.
+    private StoredEvent AsPersisted(IPersistentRepresentation replayed, EventEnvelope? envelope)
     {
-        if (import.SourceSnapshotStore is null || to < 0) return null;
-        var response = await _plugins.SnapshotStoreFor(import.SourceSnapshotStore)
-            .Ask<object>(new LoadSnapshot(id, new SnapshotSelectionCriteria(to), to), Timeout, cancel)
-            .ConfigureAwait(false);
-        return response is LoadSnapshotFailed failed ? throw failed.Cause : ((LoadSnapshotResult)response).Snapshot;
+        var adapter = _adapters.Get(replayed.Payload.GetType());
+        var adapted = adapter.ToJournal(replayed.Payload);
+        var tagged = adapted as Tagged?;
+        return new StoredEvent(
+            replayed.SequenceNr, replayed.Timestamp, StoredEvent.ImportWriter((envelope?.Offset as Sequence)?.Value),
+            adapter.Manifest(replayed.Payload) ?? "",
+            [.. (envelope?.Tags ?? []).Union(tagged?.Tags ?? []).Order(StringComparer.Ordinal)],
+            Payload.Of(_system, tagged?.Payload ?? adapted, _serializer));
     }
 
-    private async Task<Dictionary<long, string[]>?> Tags(string id, long from, long to, CancellationToken cancel)
-    {
-        if (import.SourceReadJournal is not { } queries) return null;
-        Dictionary<long, string[]> tags = [];
-        await queries.CurrentEventsByPersistenceId(id, from, to)
-            .RunForeach(envelope => tags[envelope.SequenceNr] = envelope.Tags, system.Materializer())
-            .WaitAsync(Timeout, cancel).ConfigureAwait(false);
-        return tags;
-    }
+    private List<StoredEvent> AsStored(IEnumerable<IPersistentRepresentation> originals, List<StoredEvent> parts) =>
+    [
+        .. originals.Select(original => parts[0] with
+        {
+            Manifest = original.Manifest ?? "",
+            Tags = [.. parts.SelectMany(static part => part.Tags).Distinct().Order(StringComparer.Ordinal)],
+            Payload = Payload.Of(_system, original.Payload, _serializer),
+        }),
+    ];
 
-    private async Task<Replayed> Replay(string id, long from, long to, long max, CancellationToken cancel)
+    private bool Recovers(List<StoredEvent> events, IEnumerable<IPersistentRepresentation> parts, out Exception? cause)
     {
-        var done = new TaskCompletionSource<Replayed>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var collector = system.ActorOf(Props.Create(() => new Collector(done)).WithDeploy(Deploy.Local));
+        cause = null;
         try
         {
-            _plugins.JournalFor(import.SourceJournal).Tell(new ReplayMessages(from, to, max, id, collector), collector);
-            return await done.Task.WaitAsync(Timeout, cancel).ConfigureAwait(false);
+            return events.SelectMany(stored => stored.Adapt(_system, _adapters))
+                .SequenceEqual(parts.Select(static part => part.Payload), Payload.Comparer(_system, _serializer));
         }
-        finally
+        catch (Exception fault)
         {
-            system.Stop(collector);
+            // An adapter can throw anything when it is given its own output.
+            cause = fault;
+            return false;
         }
     }
 
-    private sealed record Replayed(List<IPersistentRepresentation> Events, long Highest);
+    private DynamoPersistenceException NotRecoverable(IPersistentRepresentation replayed, Exception? cause) => new(
+        PersistenceFault.ImportFailed,
+        ($"The event {replayed.SequenceNr} ({replayed.Payload.GetType().Name}) would be recovered differently from "
+            + $"{_target} than from {_import.SourceJournal}. Give both journals the same event adapters and "
+            + $"serializers, which must be deterministic. {cause?.Message}").TrimEnd(),
+        cause);
 
-    private sealed class Collector : ReceiveActor
+    private async Task<Dictionary<long, EventEnvelope>?> Envelopes(
+        string id, long from, long to, CancellationToken cancel)
     {
-        public Collector(TaskCompletionSource<Replayed> done)
-        {
-            List<IPersistentRepresentation> events = [];
-            Receive<ReplayedMessage>(message => events.Add(message.Persistent));
-            Receive<RecoverySuccess>(success => done.TrySetResult(new Replayed(events, success.HighestSequenceNr)));
-            Receive<ReplayMessagesFailure>(failure => done.TrySetException(failure.Cause));
-        }
+        if (_import.SourceReadJournal is not { } queries) return null;
+        Dictionary<long, EventEnvelope> envelopes = [];
+        await queries.CurrentEventsByPersistenceId(id, from, to)
+            .RunForeach(envelope => envelopes[envelope.SequenceNr] = envelope, _system.Materializer())
+            .WaitAsync(PluginReader.Timeout, cancel).ConfigureAwait(false);
+        return envelopes;
     }
 }

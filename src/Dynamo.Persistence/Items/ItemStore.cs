@@ -16,6 +16,8 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     public PluginSettings Settings => settings;
 
+    public bool IsStopped => system.WhenTerminated.IsCompleted;
+
     public Deadline NewDeadline() => new(settings.Timeout, failsFast: false, ConnectionError);
 
     /// <summary>Returns a deadline that also ends when the key is known to have no majority.</summary>
@@ -116,7 +118,7 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
 
     /// <summary>Awaits work on which no result depends, and logs its failure.</summary>
     /// <returns>Whether it succeeded.</returns>
-    public async Task<bool> LogFailure(Task work, string failure, EntityKeys keys)
+    public async Task<bool> LogFailure(Task work, string failure, EntityKeys? keys = null)
     {
         try
         {
@@ -125,10 +127,14 @@ internal sealed class ItemStore(ActorSystem system, PluginSettings settings)
         }
         catch (Exception fault) when (fault is DynamoPersistenceException or DynamoException or ObjectDisposedException)
         {
-            if (!system.WhenTerminated.IsCompleted)
-                system.Log.Warning("Persistence ID '{0}': {1} {2}", keys.Id, failure, fault.Message);
+            Warn((keys is null ? "" : $"Persistence ID '{keys.Id}': ") + $"{failure} {fault.Message}");
             return false;
         }
+    }
+
+    public void Warn(string message)
+    {
+        if (!IsStopped) system.Log.Warning("{0}", message);
     }
 
     private static Item ToItem(DynamoEntry<RawBytes> entry) => new(entry.Key, entry.Value?.Bytes, entry.Version);

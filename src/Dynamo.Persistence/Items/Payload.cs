@@ -20,5 +20,14 @@ internal readonly record struct Payload(int SerializerId, string Manifest, byte[
             state.serializer.ToBinary(state.value)));
     }
 
+    /// <summary>Returns a comparer of objects by their types and their serialized forms.</summary>
+    /// <remarks>An event's own <c>Equals</c> may compare references, or only an ID.</remarks>
+    public static IEqualityComparer<object> Comparer(ExtendedActorSystem system, string? defaultSerializer) =>
+        EqualityComparer<object>.Create((a, b) => a?.GetType() == b?.GetType()
+            && (a is null || Of(system, a, defaultSerializer).Matches(Of(system, b!, defaultSerializer))));
+
+    public bool Matches(Payload other) =>
+        (SerializerId, Manifest) == (other.SerializerId, other.Manifest) && Bytes.AsSpan().SequenceEqual(other.Bytes);
+
     public object ToObject(ActorSystem system) => system.Serialization.Deserialize(Bytes, SerializerId, Manifest);
 }

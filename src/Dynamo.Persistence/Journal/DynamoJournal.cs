@@ -36,7 +36,7 @@ internal sealed class DynamoJournal : AsyncWriteJournal
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
     {
-        var head = await _writer.ReadHead(new EntityKeys(persistenceId), _items.NewDeadline()).ConfigureAwait(false);
+        var head = await _writer.Recover(new EntityKeys(persistenceId), _items.NewDeadline()).ConfigureAwait(false);
         if (head.Highest <= fromSequenceNr) _snapshotLoads.Remove(persistenceId);
         // Akka passes the sequence number of the recovered snapshot.
         if (head.Highest == 0 && fromSequenceNr > 0)

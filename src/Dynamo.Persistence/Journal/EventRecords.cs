@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Globalization;
+using Akka.Actor;
 using Akka.Persistence.Journal;
 
 namespace Dynamo.Persistence;
@@ -6,12 +8,29 @@ namespace Dynamo.Persistence;
 /// <summary>An event as it is stored.</summary>
 /// <param name="SequenceNr">The sequence number.</param>
 /// <param name="Timestamp">The time of the write, in UTC ticks.</param>
-/// <param name="Writer">The ID of the actor instance that wrote it.</param>
+/// <param name="Writer">The ID of the actor instance that wrote it, or an <see cref="ImportWriter"/>.</param>
 /// <param name="Manifest">The event adapter's manifest.</param>
 /// <param name="Tags">The tags of a <see cref="Tagged"/> event.</param>
 /// <param name="Payload">The serialized event.</param>
 internal sealed record StoredEvent(
-    long SequenceNr, long Timestamp, string Writer, string Manifest, string[] Tags, Payload Payload);
+    long SequenceNr, long Timestamp, string Writer, string Manifest, string[] Tags, Payload Payload)
+{
+    private const string ImportPrefix = "import@";
+
+    /// <summary>The offset that an imported event had in its source, or 0.</summary>
+    public long SourceOffset => Writer.StartsWith(ImportPrefix, StringComparison.Ordinal)
+        && long.TryParse(Writer.AsSpan(ImportPrefix.Length), CultureInfo.InvariantCulture, out var offset) ? offset : 0;
+
+    /// <summary>Returns the writer ID of an imported event, which keeps its offset without a new format.</summary>
+    public static string ImportWriter(long? sourceOffset) => $"{ImportPrefix}{sourceOffset ?? 0}";
+
+    /// <summary>Returns the events that the application receives for this one.</summary>
+    public IEnumerable<object> Adapt(ActorSystem system, EventAdapters adapters)
+    {
+        var payload = Payload.ToObject(system);
+        return adapters.Get(payload.GetType()).FromJournal(payload, Manifest).Events;
+    }
+}
 
 /// <summary>The encoding of a sequence of events, which is the same in a head and in a chunk.</summary>
 internal static class EventRecords

@@ -22,8 +22,16 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
     // The first heads of the entities that have recovered from a snapshot without a journal.
     private readonly RecentCache<Head> _starts = new(static _ => 0);
 
-    /// <summary>Whether the heads that this writer appends to are marked as <see cref="Head.IsImported"/>.</summary>
-    public bool IsImport { get; init; }
+    private LogRepair? _repair;
+
+    /// <summary>For an import, the log in which its writes reserve their events, or 0, and that log's end.</summary>
+    public (ulong Log, long Page)? Import { get; init; }
+
+    private bool IsImport => Import is not null;
+
+    // The entity's writes wait for a repair, so it fails fast.
+    private LogRepair Repair => LazyInitializer.EnsureInitialized(ref _repair, () => new LogRepair(
+        items, log, keys => _queue.Run(keys.Id, () => AddToLog(keys, () => items.NewFailFastDeadline()))));
 
     /// <summary>Lets the first write of a journal follow a snapshot, as if the earlier events were deleted.</summary>
     public void AllowStartAfter(string id, long sequenceNr) =>
@@ -36,6 +44,15 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
     /// <summary>Reads the current head, after the entity's earlier operations have ended.</summary>
     public Task<Head> ReadHead(EntityKeys keys, Deadline deadline) =>
         _queue.Run(keys.Id, async () => (await Load(keys, deadline).ConfigureAwait(false)).Head);
+
+    /// <summary>Reads the head for a recovery, which may include a write that was never acknowledged.</summary>
+    public async Task<Head> Recover(EntityKeys keys, Deadline deadline)
+    {
+        var head = await ReadHead(keys, deadline).ConfigureAwait(false);
+        if (head.Highest > 0 && head.Reservation is null) Repair.Check(keys.Id, head);
+        await AwaitOrder(head, deadline).ConfigureAwait(false);
+        return head;
+    }
 
     /// <summary>Returns a head that includes a sequence number which <see cref="ReadHead"/> has returned.</summary>
     public Task<Head> HeadIncluding(EntityKeys keys, long sequenceNr) =>
@@ -61,7 +78,42 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
     }
 
     /// <summary>Adds the notes that the log lacks of an entity, however long that takes.</summary>
-    public Task AddToLog(EntityKeys keys) => _queue.Run(keys.Id, () => AddToLog(keys, items.NewDeadline));
+    public Task<Head> AddToLog(EntityKeys keys) => _queue.Run(keys.Id, () => AddToLog(keys, items.NewDeadline));
+
+    /// <summary>Reserves an entity's unlogged events. A backfill does so only if the log has none of them.</summary>
+    public Task<Head> Reserve(EntityKeys keys, ulong id, long page) => Update(keys, id, head =>
+        head.IsIn(id) || (head.Log == id && !IsImport) ? null : head.Reserve(id, page, IsImport));
+
+    /// <summary>Ends a reservation whose events are published, and logs those written in the meantime.</summary>
+    public async Task Release(EntityKeys keys, ulong id, long to)
+    {
+        var released = await Update(keys, id, head =>
+                head.ReservationIn(id)?.To == to ? head with { LoggedTo = to, Reservation = null } : null)
+            .ConfigureAwait(false);
+        if (!released.IsIn(id)) await AddToLog(keys).ConfigureAwait(false);
+    }
+
+    // Returns the latest head. It stays unchanged if the function returns null, or if the log has been replaced.
+    private Task<Head> Update(EntityKeys keys, ulong id, Func<Head, Head?> change) => _queue.Run(keys.Id, async () =>
+    {
+        var deadline = items.NewDeadline();
+        while (true)
+        {
+            var known = await Load(keys, deadline).ConfigureAwait(false);
+            if (change(known.Head) is not { } next) return known.Head;
+            if (await log.LogFor(known.Head, deadline).ConfigureAwait(false) != id) return known.Head;
+            next = (await MakeRoom(keys, known with { Head = next }, 0, deadline).ConfigureAwait(false)).Head;
+            if (await TryStore(keys, next, note: null, deadline).ConfigureAwait(false) is not { } stored) continue;
+            _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
+            return stored;
+        }
+    });
+
+    // Once an event is in a page, any event that it causes can only be in a later one.
+    private Task AwaitOrder(Head head, Deadline deadline) =>
+        items.Settings.CausalOrder && head is { Log: not 0, Reservation: null }
+            ? log.Drain(head.Log, deadline)
+            : Task.CompletedTask;
 
     // An actor that has restarted can send a write before it learns that the previous one has failed. If another
     // incarnation has taken the failed write's numbers, the head alone would accept this one.
@@ -76,15 +128,21 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
         try
         {
             var (head, isNew) = await Append(batch, deadline).ConfigureAwait(false);
-            // One note may not have covered the batch. Older events are left to the backfill, as they can be many.
-            if ((isNew && await log.HasReplaced(head.Log, deadline).ConfigureAwait(false))
-                || (!head.IsIn(head.Log) && head.LoggedTo >= batch.First))
-                await AddToLog(batch.Keys, () => deadline).ConfigureAwait(false);
+            var isReplaced = isNew ? await log.HasReplaced(head.Log, deadline).ConfigureAwait(false) : false;
+            var lags = !head.IsIn(head.Log) && head.Reservation is null;
+            // One note may not have covered the batch. Older events are added in the background, as they can be many.
+            if (isReplaced is true || (lags && head.LoggedTo >= batch.First))
+                head = await AddToLog(batch.Keys, () => deadline).ConfigureAwait(false);
+            else if (isReplaced is null || lags) Repair.Check(batch.Keys.Id, head);
+            await AwaitOrder(head, deadline).ConfigureAwait(false);
             _failures.Remove(writer);
         }
         catch
         {
             _failures.Store(writer, batch with { Records = default });
+            // A first or a long batch may be stored without its notes, and the entity may never start again.
+            if (!IsImport && (batch.First == 1 || batch.Last - batch.First >= EventNote.MaxCount))
+                Repair.Check(batch.Keys.Id, new Head { Highest = batch.Last });
             throw;
         }
     }
@@ -95,7 +153,7 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
         var keys = batch.Keys;
         var writeId = Random.Shared.NextInt64(1, long.MaxValue) * (IsImport ? -1 : 1);
         var known = _heads.Find(keys.Id);
-        if (known is null || known.Head.Highest != batch.First - 1)
+        if (known is null || known.Head.Highest != batch.First - 1 || IsAwaitingImport(known.Head))
             known = await LoadFor(batch, deadline).ConfigureAwait(false);
 
         // Every sequence number is claimed through the head, even by a rejected event. A writer whose first number
@@ -105,7 +163,15 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
             known = await MakeRoom(keys, known, batch.Records.Length, deadline).ConfigureAwait(false);
             var isNew = known.Head.Version.Length == 0;
             var current = await log.LogFor(known.Head, deadline).ConfigureAwait(false);
-            var (next, note) = known.Head.Append(batch, writeId).AddTo(current);
+            if (known.Head.Log == current && IsAwaitingImport(known.Head))
+                throw new DynamoPersistenceException(
+                    PersistenceFault.ImportFailed,
+                    $"'{keys.Id}' cannot persist events, because its import has not finished. Run the "
+                    + $"{nameof(JournalImport)} again.");
+            var appended = known.Head.Append(batch, writeId);
+            if (Import is (not 0 and var reserved, var page) && reserved == current)
+                appended = appended.Reserve(current, page, isImport: true);
+            var (next, note) = appended.AddTo(current);
             if (await TryStore(keys, next, note, deadline).ConfigureAwait(false) is { } stored)
             {
                 var flush = known.Flush ?? (stored.Tail.Length >= ChunkBytes ? FlushInBackground(keys, stored) : null);
@@ -133,22 +199,24 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
             + "it. Start the actor again, so that it recovers those events.");
     }
 
+    private bool IsAwaitingImport(Head head) => !IsImport && head.Reservation is { IsImport: true };
+
     // The head is read for every note, so that the entity's own writes have an equal chance to replace it.
-    private async Task AddToLog(EntityKeys keys, Func<Deadline> nextDeadline)
+    private async Task<Head> AddToLog(EntityKeys keys, Func<Deadline> nextDeadline)
     {
         var deadline = nextDeadline();
         while (true)
         {
             var known = await Load(keys, deadline).ConfigureAwait(false);
             var current = await log.LogFor(known.Head, deadline).ConfigureAwait(false);
-            if (known.Head.IsIn(current)) return;
+            if (known.Head.IsIn(current) || known.Head.ReservationIn(current) is not null) return known.Head;
 
             // The note is taken while the tail still has its events. A full tail then leaves room for the log's fields.
             var (next, note) = known.Head.AddTo(current);
             next = (await MakeRoom(keys, known with { Head = next }, 0, deadline).ConfigureAwait(false)).Head;
             if (await TryStore(keys, next, note, deadline).ConfigureAwait(false) is not { } stored) continue;
             _heads.Store(keys.Id, new KnownHead(stored, Flush: null));
-            if (stored.IsIn(current)) return;
+            if (stored.IsIn(current)) return stored;
             deadline = nextDeadline();
         }
     }
@@ -191,7 +259,7 @@ internal sealed class EventWriter(ItemStore items, EventReader reader, JournalLo
 
     private async Task<Head?> TryStore(EntityKeys keys, Head head, EventNote? note, Deadline deadline)
     {
-        var capture = note is null ? null : JournalLog.CaptureOf(head.Log, note.Value);
+        var capture = note is null ? null : JournalLog.CaptureOf(head.Log, note.Value.ToBytes());
         return await items.TryReplace(keys.Head, head.ToBytes(keys), head.Version, deadline, capture)
             .ConfigureAwait(false) is { } version ? head with { Version = version } : null;
     }

@@ -4,13 +4,16 @@ namespace Dynamo.Persistence;
 /// <remarks>It is never deleted, so a writer can never mistake an emptied journal for a new one.</remarks>
 internal sealed record Head
 {
-    /// <summary>The bytes that a log adds to a write.</summary>
+    /// <summary>The bytes that a log adds to a write. A reservation takes the place of the note.</summary>
     public const int LogOverhead = (2 * sizeof(long)) + EventNote.Bytes;
 
     private const int FixedBytes = 1 + (4 * sizeof(long)) + sizeof(int);
 
     // Version 0.5.0 rejects this format, so it cannot add events that the log would lack.
     private const byte LoggedFormat = 2;
+
+    // Version 0.6.0 rejects this format, so it cannot log reserved events a second time.
+    private const byte ReservedFormat = 3;
 
     /// <summary>The highest sequence number whose event is deleted.</summary>
     public long DeletedTo { get; init; }
@@ -33,6 +36,9 @@ internal sealed record Head
     /// <summary>The sequence number up to which <see cref="Log"/> has them.</summary>
     public long LoggedTo { get; init; }
 
+    /// <summary>The events that are left to an <see cref="OrderedBackfill"/> of <see cref="Log"/>, or null.</summary>
+    public Reservation? Reservation { get; init; }
+
     /// <summary>See <see cref="EntityKeys.HashedId"/>.</summary>
     public string HashedId { get; init; } = "";
 
@@ -54,9 +60,12 @@ internal sealed record Head
         HashedId = ItemFormat.ReadUtf16(reader),
         Log = IsLogged(item) ? reader.ReadUInt64() : 0,
         LoggedTo = IsLogged(item) ? reader.ReadInt64() : 0,
+        Reservation = FormatOf(item) == ReservedFormat
+            ? new Reservation(reader.ReadInt64(), reader.ReadInt64(), reader.ReadBoolean())
+            : null,
         Tail = EventRecords.Checked(ItemFormat.Body(item, reader)),
         Version = item.Version,
-    }, LoggedFormat);
+    }, ReservedFormat);
 
     public ReadOnlyMemory<byte> ToBytes(EntityKeys keys) => ItemFormat.Write(
         writer =>
@@ -70,20 +79,34 @@ internal sealed record Head
             if (Log == 0) return;
             writer.Write(Log);
             writer.Write(LoggedTo);
+            if (Reservation is null) return;
+            writer.Write(Reservation.To);
+            writer.Write(Reservation.Page);
+            writer.Write(Reservation.IsImport);
         },
-        Tail, Log == 0 ? ItemFormat.FirstVersion : LoggedFormat);
+        Tail, Log == 0 ? ItemFormat.FirstVersion : Reservation is null ? LoggedFormat : ReservedFormat);
 
     /// <summary>Returns whether a log lacks no note of this journal.</summary>
     public bool IsIn(ulong log) =>
-        Highest == 0 || (Log == log && (log == 0 || Math.Max(LoggedTo, DeletedTo) >= Highest));
+        Highest == 0 || (Log == log && Reservation is null && (log == 0 || Math.Max(LoggedTo, DeletedTo) >= Highest));
+
+    public Reservation? ReservationIn(ulong log) => Log == log ? Reservation : null;
+
+    /// <summary>Reserves all events that a log lacks. That log must already have reached the page.</summary>
+    public Head Reserve(ulong log, long page, bool isImport) => this with
+    {
+        Log = log,
+        LoggedTo = Log == log ? LoggedTo : 0,
+        Reservation = new Reservation(Highest, ReservationIn(log)?.Page ?? page, isImport),
+    };
 
     /// <summary>Returns the next note for a log, or null if there is none, and the head to store with it.</summary>
     public (Head Head, EventNote? Note) AddTo(ulong log)
     {
-        if (IsIn(log)) return (this, null);
-        if (log == 0) return (this with { Log = 0, LoggedTo = 0 }, null);
+        if (IsIn(log) || ReservationIn(log) is not null) return (this, null);
+        if (log == 0) return (this with { Log = 0, LoggedTo = 0, Reservation = null }, null);
         var note = EventNote.Next(this, Math.Max(Log == log ? LoggedTo : 0, DeletedTo)) with { IsFirst = Log != log };
-        return (this with { Log = log, LoggedTo = note.Last }, note);
+        return (this with { Log = log, LoggedTo = note.Last, Reservation = null }, note);
     }
 
     public Head Append(EventBatch batch, long writeId) =>
@@ -105,8 +128,16 @@ internal sealed record Head
         return chunk.After <= FlushedTo ? FlushTo(chunk.Last) : this;
     }
 
-    private static bool IsLogged(Item item) => item.Bytes.GetValueOrDefault().Span[0] == LoggedFormat;
+    private static bool IsLogged(Item item) => FormatOf(item) >= LoggedFormat;
+
+    private static byte FormatOf(Item item) => item.Bytes.GetValueOrDefault().Span[0];
 }
+
+/// <summary>A claim on a journal's unlogged events. While it lasts, writes of the head add no notes.</summary>
+/// <param name="To">The last reserved sequence number.</param>
+/// <param name="Page">A page of the log before which none of these events has a note.</param>
+/// <param name="IsImport">Whether it belongs to an import, so that backfills and actors must wait for that.</param>
+internal sealed record Reservation(long To, long Page, bool IsImport);
 
 /// <summary>An immutable copy of a head's tail. Chunks of different writers may overlap, but never disagree.</summary>
 /// <param name="After">The sequence number before the chunk's range.</param>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Event;
@@ -7,8 +8,8 @@ namespace Dynamo.Persistence;
 
 /// <summary>A pass over all entities of a bucket, which adds the events that the log lacks.</summary>
 /// <remarks>
-/// Queries wait for a log's first pass. Later ones find what a writer has stored without noticing the marker, such as
-/// the new entities of version 0.5.0. Passes may overlap, because each head records what the log has.
+/// Queries wait for a log's first pass. Later ones find what a writer has stored without noticing the marker, and end
+/// with the first that finds nothing. Passes may overlap, because each head records what the log has.
 /// </remarks>
 internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader reader, JournalLog log)
 {
@@ -30,20 +31,25 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
         {
             if (marker.NextBackfill == 0)
             {
-                if (_first.Log != marker.Log || _first.Task.IsCompleted) _first = (marker.Log, Run(marker.Log));
+                if (_first.Log != marker.Log || _first.Task.IsCompleted)
+                    _first = (marker.Log, Run(marker, CancellationToken.None));
                 return _first.Task;
             }
 
-            if (_repeated.IsCompleted && Now >= Math.Max(marker.NextBackfill, _retryAt)) _repeated = Repeat(marker.Log);
+            if (_repeated.IsCompleted && Now >= Math.Max(marker.NextBackfill, _retryAt)) _repeated = Repeat(marker);
             return Task.CompletedTask;
         }
     }
 
-    private async Task Repeat(ulong id)
+    /// <summary>Runs a pass over the current log, whether or not one is due.</summary>
+    public async Task RunNow(CancellationToken cancel) =>
+        await Run((await log.Open(items.NewDeadline()).ConfigureAwait(false))!, cancel).ConfigureAwait(false);
+
+    private async Task Repeat(LogMarker marker)
     {
         try
         {
-            if (await Run(id).ConfigureAwait(false) is > 0 and var late)
+            if (await Run(marker, CancellationToken.None).ConfigureAwait(false) is > 0 and var late)
                 system.Log.Warning(
                     "Queries of the bucket '{0}' return the events of {1} entities late. If this recurs, upgrade every "
                     + "application that writes to it.", items.Settings.BucketLabel, late);
@@ -59,19 +65,37 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
     }
 
     // Returns the number of entities that had events to add.
-    private async Task<int> Run(ulong id)
+    private async Task<int> Run(LogMarker marker, CancellationToken cancel)
     {
-        var (began, added) = (Stopwatch.GetTimestamp(), 0);
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelEntities };
+        var (id, isFirst, began, added) = (marker.Log, marker.NextBackfill == 0, Stopwatch.GetTimestamp(), 0);
+        var pages = new NotePages(items, log, marker);
+        var (_, page) = await pages.ReadRange(drains: false).ConfigureAwait(false);
+        var keepsOrder = isFirst && await MayReserve().ConfigureAwait(false);
+        ConcurrentQueue<string> reserved = [];
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelEntities, CancellationToken = cancel };
         await Parallel.ForEachAsync(await reader.ListHeads().ConfigureAwait(false), parallel, async (key, _) =>
         {
             var head = await reader.ReadStoredHead(key, items.NewDeadline()).ConfigureAwait(false);
-            if (head.IsIn(id)) return;
-            await _writer.AddToLog(EntityKeys.OfHead(key, head)).ConfigureAwait(false);
+            if (head.IsIn(id) || head.ReservationIn(id) is { IsImport: true }) return;
+            var keys = EntityKeys.OfHead(key, head);
+            if (keepsOrder) head = await _writer.Reserve(keys, id, page).ConfigureAwait(false);
+            if (head.ReservationIn(id) is null) head = await _writer.AddToLog(keys).ConfigureAwait(false);
+            if (head.ReservationIn(id) is { IsImport: false }) reserved.Enqueue(key);
             Interlocked.Increment(ref added);
         }).ConfigureAwait(false);
+        await new OrderedBackfill(items, reader, _writer, pages).Run(reserved, cancel).ConfigureAwait(false);
 
-        var next = Now + Math.Max(MinPause.Ticks, Stopwatch.GetElapsedTime(began).Ticks * PausePerDuration);
+        var pause = Math.Max(MinPause.Ticks, Stopwatch.GetElapsedTime(began).Ticks * PausePerDuration);
+        await Schedule(id, isFirst || added > 0 ? Now + pause : LogMarker.Never).ConfigureAwait(false);
+        return added;
+    }
+
+    // Version 0.6.0 cannot read an ordered backfill, so it needs a sign that the applications have been upgraded.
+    private async Task<bool> MayReserve() => items.Settings.CausalOrder
+        || (await items.Read(NoteList.Key, items.NewDeadline()).ConfigureAwait(false)).Bytes is not null;
+
+    private async Task Schedule(ulong id, long next)
+    {
         var deadline = items.NewDeadline();
         while (await log.ReadMarker(deadline).ConfigureAwait(false) is { } marker && marker.Log == id)
         {
@@ -79,7 +103,5 @@ internal sealed class Backfill(ActorSystem system, ItemStore items, EventReader 
             var version = await items.TryReplace(LogMarker.Key, bytes, marker.Version, deadline).ConfigureAwait(false);
             if (version is not null) break;
         }
-
-        return added;
     }
 }

@@ -28,9 +28,7 @@ internal readonly record struct EventNote(long After, int Count, ulong Tags)
         if (after < head.FlushedTo) return new EventNote(after, CountAfter(after), Tags: ulong.MaxValue);
         var events = EventRecords.Read(head.Tail, after, head.Highest);
         after = events is [var first, ..] ? first.SequenceNr - 1 : head.Highest;
-        var tags = 0UL;
-        foreach (var stored in events.TakeWhile(stored => stored.SequenceNr - after <= MaxCount))
-            foreach (var tag in stored.Tags) tags |= FilterOf(tag);
+        var tags = FilterOf(events.TakeWhile(stored => stored.SequenceNr - after <= MaxCount));
         return new EventNote(after, CountAfter(after), tags);
 
         int CountAfter(long sequenceNr) => (int)Math.Min(head.Highest - sequenceNr, MaxCount);
@@ -43,20 +41,22 @@ internal readonly record struct EventNote(long After, int Count, ulong Tags)
         return (1UL << (hash[0] % 64)) | (1UL << (hash[1] % 64)) | (1UL << (hash[2] % 64));
     }
 
-    public static EventNote Of(Item item) => ItemFormat.Read(item, static reader =>
-        new EventNote(reader.ReadInt64(), reader.ReadUInt16(), reader.ReadUInt64()) { IsFirst = reader.ReadBoolean() });
+    /// <summary>Returns the bits that the tags of some events set in <see cref="Tags"/>.</summary>
+    public static ulong FilterOf(IEnumerable<StoredEvent> events) =>
+        events.SelectMany(static stored => stored.Tags).Aggregate(0UL, static (bits, tag) => bits | FilterOf(tag));
 
-    public ReadOnlyMemory<byte> ToBytes()
+    public static EventNote Of(Item item) => ItemFormat.Read(item, ReadFrom);
+
+    public static EventNote ReadFrom(BinaryReader reader) =>
+        new(reader.ReadInt64(), reader.ReadUInt16(), reader.ReadUInt64()) { IsFirst = reader.ReadBoolean() };
+
+    public ReadOnlyMemory<byte> ToBytes() => ItemFormat.Write(WriteTo, body: default);
+
+    public void WriteTo(BinaryWriter writer)
     {
-        var note = this;
-        return ItemFormat.Write(
-            writer =>
-            {
-                writer.Write(note.After);
-                writer.Write((ushort)note.Count);
-                writer.Write(note.Tags);
-                writer.Write(note.IsFirst);
-            },
-            body: default);
+        writer.Write(After);
+        writer.Write((ushort)Count);
+        writer.Write(Tags);
+        writer.Write(IsFirst);
     }
 }

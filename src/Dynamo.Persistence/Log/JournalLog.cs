@@ -13,10 +13,11 @@ internal sealed class JournalLog(ItemStore items)
     private readonly EntityQueue _queue = new();
     private volatile LogMarker? _current;
     private long _openedAt, _checksResumeAt;
+    private (ulong Log, long BeganAt) _drained;
 
     /// <summary>Returns the instruction to record a write of the bucket in a log.</summary>
-    public static Capture CaptureOf(ulong log, EventNote note) =>
-        new(IdOf(log)) { Note = new Value { Body = note.ToBytes() } };
+    public static Capture CaptureOf(ulong log, ReadOnlyMemory<byte> note) =>
+        new(IdOf(log)) { Note = new Value { Body = note } };
 
     /// <summary>Returns the current marker. Starts a log if the last one is lost or the settings need one.</summary>
     public Task<LogMarker?> Open(Deadline deadline)
@@ -48,11 +49,11 @@ internal sealed class JournalLog(ItemStore items)
     /// <summary>Returns whether the marker names another log than the one in which a head was just created.</summary>
     /// <remarks>
     /// A backfill may have listed the keys before that head existed. The check is skipped while the marker is
-    /// unavailable, so that one partition cannot stop all new entities; the next backfill then finds them.
+    /// unavailable, so that one partition cannot stop all new entities; the result is then null.
     /// </remarks>
-    public async Task<bool> HasReplaced(ulong log, Deadline deadline)
+    public async Task<bool?> HasReplaced(ulong log, Deadline deadline)
     {
-        if (Environment.TickCount64 < Volatile.Read(ref _checksResumeAt)) return false;
+        if (Environment.TickCount64 < Volatile.Read(ref _checksResumeAt)) return null;
         try
         {
             var marker = await ReadMarker(items.NewFailFastDeadline(items.Settings.Timeout / 10)).ConfigureAwait(false);
@@ -61,7 +62,7 @@ internal sealed class JournalLog(ItemStore items)
         catch (DynamoPersistenceException fault) when (fault.Fault == PersistenceFault.Unavailable)
         {
             Volatile.Write(ref _checksResumeAt, Environment.TickCount64 + CheckPauseMilliseconds);
-            return false;
+            return null;
         }
 
         await Open(deadline).ConfigureAwait(false);
@@ -72,13 +73,26 @@ internal sealed class JournalLog(ItemStore items)
     public async Task<LogMarker?> ReadMarker(Deadline deadline) =>
         LogMarker.Of(await items.Read(LogMarker.Key, deadline).ConfigureAwait(false));
 
-    /// <summary>Returns the number of a log's pages, optionally once they have all acknowledged writes.</summary>
-    public async Task<(long End, long Generation)> ReadEnd(ulong log, bool drains, Deadline deadline)
+    /// <summary>Returns a log's retained pages, optionally once they have all acknowledged writes.</summary>
+    public Task<LogExtent> ReadExtent(ulong log, bool drains, Deadline deadline) =>
+        items.ReadLog<LogExtent>(new LogExtentRequest(_bucket, IdOf(log), drains), deadline);
+
+    /// <summary>Waits until a log has all committed writes. Concurrent callers share a request.</summary>
+    public Task Drain(ulong log, Deadline deadline)
     {
-        var extent = await items.ReadLog<LogExtent>(new LogExtentRequest(_bucket, IdOf(log), drains), deadline)
-            .ConfigureAwait(false);
-        return (extent.Ends[0].Page, extent.Generation);
+        var requested = Stopwatch.GetTimestamp();
+        return _queue.Run(nameof(Drain), async () =>
+        {
+            if (_drained.Log == log && _drained.BeganAt > requested) return;
+            var began = Stopwatch.GetTimestamp();
+            await ReadExtent(log, drains: true, deadline).ConfigureAwait(false);
+            _drained = (log, began);
+        });
     }
+
+    /// <summary>Raises a log's start, and deletes some of the pages before it.</summary>
+    public Task<LogExtent> Trim(ulong log, LogOffset start) =>
+        items.ReadLog<LogExtent>(new TrimLogRequest(_bucket, IdOf(log), [start]), items.NewDeadline());
 
     /// <summary>Returns some consecutive pages.</summary>
     public Task<LogSlice> ReadPages(ulong log, long first, int maxPages) => items.ReadLog<LogSlice>(
@@ -88,6 +102,12 @@ internal sealed class JournalLog(ItemStore items)
     public string KeyOf(LogEntry entry) => entry.KeyIn(_bucket).NameText;
 
     private static LogId IdOf(ulong log) => new(log, Shards: 1);
+
+    private async Task<(long End, long Generation)> ReadEnd(ulong log, bool drains, Deadline deadline)
+    {
+        var extent = await ReadExtent(log, drains, deadline).ConfigureAwait(false);
+        return (extent.Ends[0].Page, extent.Generation);
+    }
 
     private async Task<LogMarker?> ReadOrStart(Deadline deadline)
     {
@@ -99,7 +119,8 @@ internal sealed class JournalLog(ItemStore items)
             var log = LogMarker.NewLog(marker?.Log ?? 0);
             var (_, generation) = await ReadEnd(log, drains: false, deadline).ConfigureAwait(false);
             var bytes = new LogMarker(log, generation, NextBackfill: 0).ToBytes();
-            await items.TryReplace(LogMarker.Key, bytes, marker?.Version ?? "", deadline, CaptureOf(log, default))
+            var capture = CaptureOf(log, default(EventNote).ToBytes());
+            await items.TryReplace(LogMarker.Key, bytes, marker?.Version ?? "", deadline, capture)
                 .ConfigureAwait(false);
         }
     }

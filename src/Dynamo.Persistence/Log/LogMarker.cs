@@ -8,8 +8,14 @@ namespace Dynamo.Persistence;
 /// <param name="NextBackfill">The time of the next backfill in UTC ticks, or 0 until the first has ended.</param>
 internal sealed record LogMarker(ulong Log, long Generation, long NextBackfill)
 {
+    /// <summary>The partition key of all items that belong to the log.</summary>
+    public const string Partition = "queries";
+
+    /// <summary>The value of <see cref="NextBackfill"/> after the last backfill.</summary>
+    public const long Never = long.MaxValue;
+
     /// <summary>The marker's key. No entity has an item with this sort key.</summary>
-    public static readonly string Key = SortedKey.Of("queries", "log");
+    public static readonly string Key = SortedKey.Of(Partition, "log");
 
     /// <summary>The version of the stored marker.</summary>
     public string Version { get; init; } = "";

@@ -27,6 +27,9 @@ internal static class QueryOffset
 
     public static long PageOf(long offset) => (offset >> OrdinalBits) & ((1L << PageBits) - 1);
 
+    /// <summary>Returns the page of the next offset. No event has the last offset of a page.</summary>
+    public static long PageAfter(long offset) => PageOf(offset + 1);
+
     /// <summary>Returns whether a log with a number of pages can have issued an offset.</summary>
     public static bool IsIn(long offset, ulong log, long pages) =>
         offset == Start || (offset >> (PageBits + OrdinalBits) == FingerprintOf(log) && PageOf(offset) < pages);

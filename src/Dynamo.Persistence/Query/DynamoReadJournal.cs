@@ -27,6 +27,7 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
     private readonly ActorSystem _system;
     private readonly ItemStore _items;
     private readonly EventReader _reader;
+    private readonly Backfill _backfill;
     private readonly NoteReader _notes;
     private readonly EventAdapters _adapters;
     private readonly TimeSpan _refreshInterval;
@@ -43,7 +44,8 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
         if (_refreshInterval < TimeSpan.FromMilliseconds(1))
             throw new ConfigurationException($"The refresh-interval is {_refreshInterval}. Set it to at least 1ms.");
         var log = new JournalLog(_items);
-        _notes = new NoteReader(_items, log, new Backfill(system, _items, _reader, log), _refreshInterval);
+        _backfill = new Backfill(system, _items, _reader, log);
+        _notes = new NoteReader(_items, log, _backfill, _refreshInterval);
     }
 
     /// <summary>Returns <see cref="DynamoPersistence.DefaultConfig"/>. Akka finds this method by its name.</summary>
@@ -68,8 +70,7 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
     public Source<string, NotUsed> PersistenceIds()
     {
         RequireGlobalQueries();
-        return Flatten(() => ReadIds(_notes.Read(QueryOffset.Start, isLive: true).Select(static notes =>
-            notes.Where(static placed => placed.Note.IsFirst).Select(static placed => placed.HeadKey))));
+        return Flatten(() => ReadIds(FollowHeads()));
     }
 
     /// <summary>Streams the events with a tag that follow an offset, and polls for new ones.</summary>
@@ -84,12 +85,50 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
 
     /// <summary>Streams the events of all entities that follow an offset, and polls for new ones.</summary>
     /// <exception cref="NotSupportedException"><c>global-queries</c> is off.</exception>
-    /// <exception cref="ArgumentException">The offset is neither a sequence nor <c>NoOffset</c>.</exception>
+    /// <exception cref="ArgumentException">The offset is not a sequence, <c>FromEnd</c> or <c>NoOffset</c>.</exception>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => Events(tag: null, offset, isLive: true);
 
     /// <summary>Streams the events of all entities that follow an offset, up to the start of the stream.</summary>
     /// <inheritdoc cref="AllEvents" path="/exception"/>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset) => Events(tag: null, offset, isLive: false);
+
+    /// <summary>Frees the log up to an offset that every projection has passed. The events are not deleted.</summary>
+    /// <remarks>
+    /// Queries from that offset or a later one are unaffected. Those that need the trimmed part, such as from
+    /// <c>NoOffset</c>, fail with <see cref="PersistenceFault.OffsetTrimmed"/>. The nodes must run 0.7.0 or later.
+    /// </remarks>
+    /// <param name="offset">The offset of an envelope from a query by tag or for all events.</param>
+    /// <param name="cancellationToken">Stops the trimming, which another call continues.</param>
+    /// <exception cref="NotSupportedException"><c>global-queries</c> is off.</exception>
+    /// <exception cref="ArgumentException">The offset is neither a sequence nor <c>NoOffset</c>.</exception>
+    /// <exception cref="DynamoPersistenceException">The offset is invalid, or an import has not finished.</exception>
+    public async Task TrimLogAsync(Offset offset, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(offset);
+        RequireGlobalQueries();
+        if (offset is NoOffset) return;
+        var to = (offset as Sequence ?? throw Unsupported(offset)).Value;
+        var pages = await _notes.Open(to).WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (await ImportRun.IsAnyUnfinished(_items).ConfigureAwait(false))
+            throw new DynamoPersistenceException(
+                PersistenceFault.ImportFailed,
+                $"The log of the bucket '{_items.Settings.BucketLabel}' cannot be trimmed, because an unfinished "
+                + "import needs it. Wait for the import, or run it again if it has failed.");
+        await pages.Trim(QueryOffset.PageOf(to), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads all entities of the bucket, and adds the events that the log lacks.</summary>
+    /// <remarks>The first query does this too. Call it to log old events before entities add new ones.</remarks>
+    /// <exception cref="NotSupportedException"><c>global-queries</c> is off.</exception>
+    /// <exception cref="DynamoPersistenceException">The cluster is unavailable, or events are missing.</exception>
+    public Task BackfillAsync(CancellationToken cancellationToken = default)
+    {
+        RequireGlobalQueries();
+        return _backfill.RunNow(cancellationToken);
+    }
+
+    private static ArgumentException Unsupported(Offset offset) =>
+        new($"The Dynamo journal has Sequence offsets, not {offset.GetType().Name}.", nameof(offset));
 
     private static EventEnvelope ToEnvelope(long offset, string id, StoredEvent stored, object adapted) =>
         new(Offset.Sequence(offset), id, stored.SequenceNr, adapted, stored.Timestamp, stored.Tags);
@@ -140,29 +179,9 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
     private Source<EventEnvelope, NotUsed> Events(string? tag, Offset? offset, bool isLive)
     {
         RequireGlobalQueries();
-        var after = offset switch
-        {
-            null or NoOffset => QueryOffset.Start,
-            Sequence sequence => sequence.Value,
-            _ => throw new ArgumentException(
-                $"The Dynamo journal has Sequence offsets, not {offset.GetType().Name}.", nameof(offset)),
-        };
-        return Flatten(() => ReadEvents(tag, after, isLive));
-    }
-
-    private async IAsyncEnumerable<IEnumerable<EventEnvelope>> ReadEvents(string? tag, long after, bool isLive)
-    {
-        var filter = tag is null ? 0 : EventNote.FilterOf(tag);
-        var noted = new NotedEvents(_items, _reader);
-        await foreach (var notes in _notes.Read(after, isLive).ConfigureAwait(false))
-        {
-            notes.RemoveAll(placed => placed.Note.Count == 0 || (placed.Note.Tags & filter) != filter);
-            // A cancelled stream stops here even if no note ever matches.
-            if (notes.Count == 0) yield return [];
-            await foreach (var events in noted.Read(notes).ConfigureAwait(false))
-                yield return events.Where(placed => tag is null || placed.Event.Tags.Contains(tag))
-                    .SelectMany(ToEnvelopes);
-        }
+        if (offset is not (null or NoOffset or Sequence or FromEnd)) throw Unsupported(offset);
+        var query = new GlobalQuery(_items, _reader, _notes, tag);
+        return Flatten(() => query.Read(offset, isLive).Select(events => events.SelectMany(ToEnvelopes)));
     }
 
     private IEnumerable<EventEnvelope> ToEnvelopes(EntityKeys keys, StoredEvent stored) =>
@@ -176,10 +195,19 @@ public sealed class DynamoReadJournal : ICurrentEventsByPersistenceIdQuery, IEve
             placed.Offset - (placed.IsLast && index == parts.Count - 1 ? 0 : 1), placed.Id, placed.Event, adapted));
     }
 
-    private IEnumerable<object> Adapt(StoredEvent stored)
+    private IEnumerable<object> Adapt(StoredEvent stored) => stored.Adapt(_system, _adapters);
+
+    // A trimmed log lacks the first notes of old entities, so a listing replaces everything up to its current end.
+    private async IAsyncEnumerable<IEnumerable<string>> FollowHeads()
     {
-        var payload = stored.Payload.ToObject(_system);
-        return _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events;
+        var pages = await _notes.Open(QueryOffset.Start).ConfigureAwait(false);
+        var (start, end) = await pages.ReadRange(drains: false).ConfigureAwait(false);
+        HashSet<string> listed = start == 0 ? [] : [.. await _reader.ListHeads().ConfigureAwait(false)];
+        yield return listed;
+        var slices = _notes.Read(pages, pages.Before(start == 0 ? 0 : end), NoteReader.NoEnd, gaps: null);
+        await foreach (var slice in slices.ConfigureAwait(false))
+            yield return slice.Notes.Where(placed => placed.Note.IsFirst && !listed.Contains(placed.HeadKey))
+                .Select(static placed => placed.HeadKey);
     }
 
     // The listing is read to its end first, because it cannot be resumed after a failure or a slow consumer.

@@ -12,7 +12,7 @@ namespace Dynamo.Client.Tests.Journal;
 
 /// <summary>The queries across entities. Each event is tagged with its first character.</summary>
 [Collection(nameof(JournalCluster))]
-public sealed class GlobalQueryTests(JournalCluster shared)
+public sealed partial class GlobalQueryTests(JournalCluster shared)
 {
     private const string Marker = "queries/log";
     private readonly string _label = Guid.NewGuid().ToString();
@@ -135,9 +135,7 @@ public sealed class GlobalQueryTests(JournalCluster shared)
         var (seen, _) = Follow(app);
 
         await Copy($"{_label}.old", _label);
-        // The marker ends with the time of the next backfill.
-        byte[] due = [.. (await Read(Marker))[..^sizeof(long)], 1, 0, 0, 0, 0, 0, 0, 0];
-        await shared.Client.WriteAsync(Bucket, Marker, due);
+        await SetNextBackfill(1);
 
         await Eventually(() => !seen.IsEmpty);
         Assert.Equal(["a 1 r1"], seen.Select(Name));
@@ -261,15 +259,18 @@ public sealed class GlobalQueryTests(JournalCluster shared)
     private static Task<List<EventEnvelope>> All(Application app, Offset? offset = null) =>
         app.Collect(app.Queries.CurrentAllEvents(offset ?? Offset.NoOffset()));
 
-    private static (ConcurrentQueue<EventEnvelope> Seen, Task Ended) Follow(Application app)
+    private static (ConcurrentQueue<EventEnvelope> Seen, Task Ended) Follow(
+        Application app, Source<EventEnvelope, Akka.NotUsed>? query = null)
     {
         ConcurrentQueue<EventEnvelope> seen = [];
-        return (seen, app.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, app.System.Materializer()));
+        query ??= app.Queries.AllEvents(Offset.NoOffset());
+        return (seen, query.RunForeach(seen.Enqueue, app.System.Materializer()));
     }
 
-    private Application Start(bool isOn, string? label = null, IDynamoClient? client = null) =>
+    private Application Start(bool isOn, string? label = null, IDynamoClient? client = null, bool isCausal = false) =>
         new(client ?? shared.Client, $$"""
             dynamo.persistence { bucket = "{{label ?? _label}}", global-queries = {{isOn}} }
+            dynamo.persistence.causal-order = {{isCausal}}
             akka.persistence.journal.dynamo {
               event-adapters.tagger = "{{typeof(Tagger).FullName}}, Dynamo.Client.Tests"
               event-adapter-bindings { "System.String" = tagger }

@@ -10,14 +10,28 @@ namespace Dynamo.Client.Tests.Journal;
 
 /// <summary>Imports from Akka.Persistence.Sql on SQLite.</summary>
 [Collection(nameof(JournalCluster))]
-public sealed class JournalImportTests : IAsyncLifetime
+public sealed partial class JournalImportTests : IAsyncLifetime
 {
     private const string SqlJournal = "akka.persistence.journal.sql";
     private const string SqlSnapshots = "akka.persistence.snapshot-store.sql";
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("import");
-    private readonly Application _app;
+    private readonly string _label = Guid.NewGuid().ToString();
+    private readonly DynamoClient _client;
+    private Application _app;
 
     public JournalImportTests(JournalCluster shared)
+    {
+        _client = shared.Client;
+        _app = Start("");
+    }
+
+    private async Task Restart(string hocon)
+    {
+        await _app.DisposeAsync();
+        _app = Start(hocon);
+    }
+
+    private Application Start(string hocon)
     {
         string Database(string name) => $""""
             provider-name = "SQLite.MS"
@@ -26,8 +40,8 @@ public sealed class JournalImportTests : IAsyncLifetime
             circuit-breaker.call-timeout = 3m
             recovery-event-timeout = 3m
             """";
-        _app = new Application(shared.Client, $$"""
-            dynamo.persistence { bucket = "{{Guid.NewGuid()}}", max-value-bytes = 8KiB, global-queries = on }
+        var app = new Application(_client, $$"""
+            dynamo.persistence { bucket = "{{_label}}", max-value-bytes = 8KiB, global-queries = on }
             {{SqlJournal}} {
               {{Database("events")}}
               event-adapters.tagger = "{{typeof(Tagger).FullName}}, Dynamo.Client.Tests"
@@ -35,10 +49,12 @@ public sealed class JournalImportTests : IAsyncLifetime
             }
             {{SqlSnapshots}} { {{Database("snapshots")}} }
             akka.persistence.query.journal.sql { {{Database("events")}}, write-plugin = "{{SqlJournal}}" }
+            {{hocon}}
             """);
         var plugin = Assembly.Load("Akka.Persistence.Sql");
         foreach (var file in (string[])["Akka.Persistence.Sql.persistence.conf", "Akka.Persistence.Sql.snapshot.conf"])
-            _app.System.Settings.InjectTopLevelFallback(ConfigurationFactory.FromResource(file, plugin));
+            app.System.Settings.InjectTopLevelFallback(ConfigurationFactory.FromResource(file, plugin));
+        return app;
     }
 
     private ICurrentEventsByPersistenceIdQuery SqlQueries =>

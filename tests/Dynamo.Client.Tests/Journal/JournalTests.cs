@@ -333,8 +333,8 @@ public sealed class JournalTests(JournalCluster shared) : IAsyncLifetime
         Assert.Equal(
             ["1 a 7 t", "2 b 7 t"], events.Select(static e => $"{e.SequenceNr} {e.Event} {e.Timestamp} {e.Tags[0]}"));
 
-        await shared.Client.WriteAsync(JournalCluster.Bucket, SortedKey.Of(_id, "head"), new byte[] { 3 });
-        Assert.Contains("format version 3", await Fails(PersistenceFault.UnknownFormat, _left.Start(_id)));
+        await shared.Client.WriteAsync(JournalCluster.Bucket, SortedKey.Of(_id, "head"), new byte[] { 4 });
+        Assert.Contains("format version 4", await Fails(PersistenceFault.UnknownFormat, _left.Start(_id)));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
