@@ -32,6 +32,8 @@ internal sealed class FaultInjector
         });
     }
 
+    public MembershipOperator Operator => _operator;
+
     /// <summary>Whether every membership change that was started has completed.</summary>
     public bool MembershipChangesDone => _operator.IsIdle;
 
@@ -46,6 +48,7 @@ internal sealed class FaultInjector
         {
             node.PausedUntil = 0;
             node.DiskFailsUntil = 0;
+            node.SyncDelay = 0;
             node.Disk.FakesSyncs = false;
             node.Disk.Flush();
             _simulator.Start(node);
@@ -116,6 +119,9 @@ internal sealed class FaultInjector
                 var failing = RandomNode();
                 failing.DiskFailsUntil = _simulator.Now + _random.Jitter(2 * Second);
                 WriteTrace(failing.Name.Name, "its disk fails half of the time");
+                break;
+            case FaultKind.SlowDisk:
+                SlowDown(RandomNode());
                 break;
             case FaultKind.LyingDisk:
                 StartFalseSyncs(RandomNode());
@@ -232,6 +238,17 @@ internal sealed class FaultInjector
         node.Restoring = backup;
     }
 
+    private void SlowDown(SimulatedNode node)
+    {
+        if (node.SyncDelay > 0) return;
+        node.SyncDelay = _random.Delay(_simulator.Environment.Settings.ReplicaTimeout * 2);
+        WriteTrace(node.Name.Name, $"its syncs take {node.SyncDelay / 1000} ms longer");
+        _simulator.After(_random.Jitter(6 * Second), () =>
+        {
+            if (!_stopped) node.SyncDelay = 0;
+        });
+    }
+
     private void StartFalseSyncs(SimulatedNode node)
     {
         node.Disk.FakesSyncs = true;
@@ -313,4 +330,13 @@ public enum FaultKind
 
     /// <summary>A member is isolated, reconnects, and is immediately replaced while it is running.</summary>
     ReplaceLiving,
+
+    /// <summary>Two or three new nodes join in one commit.</summary>
+    JoinSeveral,
+
+    /// <summary>Two or three members leave in one commit.</summary>
+    LeaveSeveral,
+
+    /// <summary>A disk's syncs take up to two replica timeouts for a while.</summary>
+    SlowDisk,
 }

@@ -12,7 +12,7 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
     /// <summary>The number of members below which no node is taken out.</summary>
     public const int MinMembers = 4;
 
-    private const int MinServing = 2;
+    private const int MinServing = 2, MinAfterLeaving = 3;
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0xAD319);
     private readonly SortedSet<NodeId> _departing = [];
     private int _pending;
@@ -43,6 +43,12 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
                 FailPermanently(dead);
                 RetryRemoval(dead, successor);
                 break;
+            case FaultKind.JoinSeveral:
+                JoinSeveral();
+                break;
+            case FaultKind.LeaveSeveral:
+                LeaveSeveral();
+                break;
             case FaultKind.Weigh when StableMembers() is { Count: > 0 } stable:
                 var node = stable[_random.Below(stable.Count)];
                 var weight = 1 + _random.Below(4);
@@ -50,6 +56,33 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
                 break;
         }
     }
+
+    /// <summary>Attempts to add two or three nodes in one commit.</summary>
+    public bool JoinSeveral()
+    {
+        var spare = simulator.Environment.Nodes + simulator.Environment.Newcomers - simulator.Nodes.Count;
+        if (spare < 2) return false;
+        var joining = Enumerable.Range(0, Math.Min(spare, 2 + _random.Below(2))).Select(_ => simulator.AddNode().Name);
+        return CommitAll([.. joining], static (node, origin) => new MembershipChange.Join(new(node), origin));
+    }
+
+    /// <summary>Attempts to let two or three members leave in one commit, after which at least three remain.</summary>
+    public bool LeaveSeveral()
+    {
+        var serving = StableMembers().Intersect(simulator.Serving.Select(static node => node.Name)).ToList();
+        var count = Math.Min(serving.Count - MinAfterLeaving, 2 + _random.Below(2));
+        NodeId[] leaving = [.. serving.OrderBy(_ => _random.Next()).Take(count)];
+        if (count < 2 || !CommitAll(leaving, Leave)) return false;
+        _departing.UnionWith(leaving);
+        _pending += count;
+        foreach (var node in leaving) WaitUntilLeft(simulator.NodeOf(node), origin => Leave(node, origin));
+        return true;
+
+        static MembershipChange Leave(NodeId node, ChangeOrigin origin) => new MembershipChange.Leave(node, origin);
+    }
+
+    /// <summary>Returns whether a node is being taken out of the cluster, or has been.</summary>
+    public bool IsDeparting(SimulatedNode node) => _departing.Contains(node.Name);
 
     /// <summary>Picks a running member to replace, or returns null if none can be spared.</summary>
     public SimulatedNode? ChooseRunningMember()
@@ -123,6 +156,17 @@ internal sealed class MembershipOperator(Simulator simulator, Func<SimulatedNode
             description = change.ToString();
             return change;
         }
+    }
+
+    private bool CommitAll(NodeId[] nodes, Func<NodeId, ChangeOrigin, MembershipChange> change)
+    {
+        if (RandomMember() is not { Machine: not null } at || at.PausedUntil > simulator.Now) return false;
+        MembershipChange[] changes = [];
+        var error = simulator.ChangeAll(
+            at, now => changes = [.. nodes.Select(node => change(node, new(at.Name, "simulated", now)))], force: false);
+        var result = error is null ? $"commits: {string.Join("; ", changes.AsEnumerable())}" : $"rejects: {error}";
+        simulator.Trace.WriteLine(simulator.Now, at.Name.Name, result);
+        return error is null;
     }
 
     private void FailPermanently(SimulatedNode dead)

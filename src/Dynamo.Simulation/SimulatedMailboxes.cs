@@ -20,11 +20,17 @@ internal sealed class SimulatedMailboxes(Prng random, Func<long> now)
     {
         if (random.Chance(0.02)) return -1;
         var start = random.Below(waiting.Count);
+        Mailbox? stalled = null;
         for (var i = 0; i < waiting.Count; i++)
         {
             var next = (start + i) % waiting.Count;
             var mailbox = waiting[next].Mailbox;
-            if (IsStalled(mailbox)) continue;
+            if (mailbox == stalled || IsStalled(mailbox))
+            {
+                stalled = mailbox;
+                continue;
+            }
+
             if (MaxStall > 0 && random.Chance(0.001)) _stalledUntil[mailbox] = now() + random.Below(MaxStall);
             else return OldestOf(mailbox, waiting);
         }
@@ -36,7 +42,15 @@ internal sealed class SimulatedMailboxes(Prng random, Func<long> now)
     public long Resume(IReadOnlyList<MailboxInput> waiting)
     {
         var (at, soon) = (long.MaxValue, now() + 1 + random.Below(50));
-        foreach (var input in waiting) at = Math.Min(at, IsStalled(input.Mailbox) ? _stalledUntil[input.Mailbox] : soon);
+        Mailbox? previous = null;
+        for (var i = 0; i < waiting.Count; i++)
+        {
+            // A stalled mailbox can have hundreds of inputs in a row.
+            var mailbox = waiting[i].Mailbox;
+            if (mailbox != previous) at = Math.Min(at, IsStalled(mailbox) ? _stalledUntil[mailbox] : soon);
+            previous = mailbox;
+        }
+
         return at;
     }
 

@@ -21,6 +21,15 @@ internal sealed class SimulatedNode(int index, NodeId name, SimulatedDisk disk, 
     /// <summary>The node's state machines; null while the process is down.</summary>
     public DynamoNode? Machine { get; set; }
 
+    /// <summary>The rest of the process; null while it is down, and in runs that have none.</summary>
+    public INodeLayer? Layer { get; set; }
+
+    /// <inheritdoc cref="SimulationEnvironment.ConsistentType"/>
+    public string ConsistentType { get; init; } = ConsistentWorkload.BucketType;
+
+    /// <summary>The additional microseconds that each sync takes on a slow disk.</summary>
+    public long SyncDelay { get; set; }
+
     /// <summary>The process incarnation, which increases with every stop or crash.</summary>
     public int Incarnation { get; set; }
 

@@ -123,6 +123,9 @@ public sealed record SimulationEnvironment
     /// <summary>The replication factor of the consistent bucket type; 0 if the run has none.</summary>
     internal int ConsistentNVal { get; init; }
 
+    /// <summary>The name of the consistent bucket type.</summary>
+    internal string ConsistentType { get; init; } = ConsistentWorkload.BucketType;
+
     /// <summary>Whether a majority of a consensus group is destroyed after the other faults have healed.</summary>
     internal bool LosesMajority { get; init; }
 

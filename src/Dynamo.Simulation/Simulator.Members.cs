@@ -85,14 +85,19 @@ internal sealed partial class Simulator
 
     /// <summary>Stages and commits a membership change at a node, as an operator would.</summary>
     /// <returns>The reason why the change was rejected, or null if it was committed.</returns>
-    public DynamoError? Change(SimulatedNode at, Func<Instant, MembershipChange> change, bool force)
+    public DynamoError? Change(SimulatedNode at, Func<Instant, MembershipChange> change, bool force) =>
+        ChangeAll(at, now => [change(now)], force);
+
+    /// <summary>Works like <see cref="Change"/> for several changes in one commit.</summary>
+    public DynamoError? ChangeAll(SimulatedNode at, Func<Instant, MembershipChange[]> changes, bool force)
     {
         DynamoError? error = new(ErrorCode.Unavailable, "The node is down.");
         Step(at, (machine, now, effects) =>
         {
             machine.Staged.Clear();
             var isForced = force || _mutant?.TreatsReplacedAsDead == true;
-            error = machine.StageChange(change(now), isForced);
+            error = null;
+            foreach (var change in changes(now)) error ??= machine.StageChange(change, isForced);
             var plan = machine.Plan();
             error ??= machine.CommitPlan(plan, now, effects);
             // Record the planned changes: the plan decides whether a replaced member hands off its data.
@@ -118,7 +123,11 @@ internal sealed partial class Simulator
 
     private SimulatedNode Add(NodeId name, Prng clocks)
     {
-        var node = new SimulatedNode(_nodes.Count, name, new SimulatedDisk(_mutant) { BufferWrites = Environment.Buffer }, RandomClock(Environment, clocks));
+        var disk = new SimulatedDisk(_mutant) { BufferWrites = Environment.Buffer };
+        var node = new SimulatedNode(_nodes.Count, name, disk, RandomClock(Environment, clocks))
+        {
+            ConsistentType = Environment.ConsistentType,
+        };
         if ((Environment.Troubles & Trouble.Disk) != 0)
             node.Disk.ReadFails = () => node.DiskFailsUntil > Now && node.Machine is not null && _diskRandom.Chance(0.1);
         _nodes.Add(node);

@@ -70,6 +70,12 @@ internal sealed partial class Simulator
     /// <summary>An observer of the messages within the cluster, including those that a node sends to itself.</summary>
     public Action<NodeId, NodeId, Message>? OnSend { get; set; }
 
+    /// <summary>The factory of each process's <see cref="SimulatedNode.Layer"/>, or null.</summary>
+    public Func<SimulatedNode, INodeLayer>? CreateLayer { get; set; }
+
+    /// <summary>Whether the <see cref="Recorder"/> sees the disks, which only the white-box checkers need.</summary>
+    public bool RecordsDisks { get; init; } = true;
+
     public ContextCodec Contexts { get; }
 
     /// <summary>Virtual microseconds since the start.</summary>
@@ -207,6 +213,7 @@ internal sealed partial class Simulator
         };
         if (Trace.Tells && Now > 0) Trace.WriteLine(Now, node.Name.Name, "starts");
         Step(node, static (machine, now, effects) => machine.Start(now, effects));
+        node.Layer = CreateLayer?.Invoke(node);
     }
 
     /// <summary>Crashes a node's process, losing the unsynced writes that had not reached the disk.</summary>
@@ -215,12 +222,14 @@ internal sealed partial class Simulator
         if (node.Machine is null) return;
         if (wipe || node.Machine.Restore is { IsOver: true }) node.Restoring = null;
         node.Machine = null;
+        node.Layer?.OnKilled();
+        node.Layer = null;
         node.Incarnation++;
         node.WakeAt = node.PausedUntil = node.FreeAt = 0;
         var (survivors, lost) = node.Disk.Crash(_diskRandom, torn);
         foreach (var write in survivors) OnDurable(node, write);
         if (wipe) lost.AddRange(node.Disk.Wipe());
-        Recorder.Destroyed(node.Name, lost, Disks, Now);
+        if (RecordsDisks) Recorder.Destroyed(node.Name, lost, Disks, Now);
         Action<Outcome?>[] waiting = [.. node.Clients.Values];
         node.Clients.Clear();
         // Notify clients later, so that none acts during a state machine's step.
@@ -332,7 +341,9 @@ internal sealed partial class Simulator
         var message = SimulatedWire.Decode(bytes);
         Trace.AddToHash(Now, EventKind.Deliver, (node.Index << 16) + from, Trace.Digest(message));
         if (Trace.Tells && TraceFormatter.Of(message) is { } description) Trace.WriteLine(Now, node.Name.Name, $"receives from {_nodes[from].Name}: {description}");
-        Step(node, _nodes[from].Name, message);
+        if (node.Layer is { } layer && message.Describe() is (_, _, MessageRoom.Telemetry, _, _))
+            layer.OnMessage(_nodes[from].Name, message);
+        else Step(node, _nodes[from].Name, message);
     }
 
     private void Step(SimulatedNode node, NodeId from, Message message)
@@ -427,7 +438,8 @@ internal sealed partial class Simulator
         Start(node);
     }
 
-    private void Send(SimulatedNode node, NodeId to, Message message)
+    /// <summary>Sends a message from a node to another.</summary>
+    public void Send(SimulatedNode node, NodeId to, Message message)
     {
         if (RemoteCluster.IsRemoteNode(to))
         {
@@ -472,7 +484,7 @@ internal sealed partial class Simulator
     {
         foreach (var change in Trace.Tells ? write.Changes : [])
             if (TraceFormatter.Of(change) is { } written) Trace.WriteLine(Now, node.Name.Name, written);
-        Recorder.WriteQueued(node, write.Changes, Now);
+        if (RecordsDisks) Recorder.WriteQueued(node, write.Changes, Now);
         node.Disk.Enqueue(write.Id, write.Changes);
         if (_mutant?.ReportsDurableEarly == true)
             _events.Add(Now + 1, new SimulatedEvent(EventKind.ReportedEarly, node.Index, -1, node.Incarnation, write.Id));
@@ -481,7 +493,7 @@ internal sealed partial class Simulator
 
     private void OnDurable(SimulatedNode node, in DiskWrite write)
     {
-        Recorder.Durable(node.Name, write.Changes, Now);
+        if (RecordsDisks) Recorder.Durable(node.Name, write.Changes, Now);
         Invariants?.Stores.OnDurable(node, write.Changes);
     }
 
@@ -492,7 +504,7 @@ internal sealed partial class Simulator
         var time = (long)(mean / 2) + _diskRandom.Below(mean);
         if (Environment.RowTime > TimeSpan.Zero) time += (long)Environment.RowTime.TotalMicroseconds * node.Disk.RowsInFlight;
         _events.Add(
-            Now + (time * Network.Slowness(node.Index)),
+            Now + (time * Network.Slowness(node.Index)) + node.SyncDelay,
             new SimulatedEvent(EventKind.Synced, node.Index, -1, node.Incarnation, null));
     }
 
@@ -507,7 +519,7 @@ internal sealed partial class Simulator
         if (node.Disk.HasQueuedWrites) BeginSync(node);
         foreach (var (write, result) in ended)
         {
-            if (result.Ok) Recorder.ReportedDurable(node.Name, write.Requested);
+            if (result.Ok && RecordsDisks) Recorder.ReportedDurable(node.Name, write.Requested);
             Step(node, (machine, now, effects) => machine.OnWritten(write.Id, result, now, effects));
         }
     }

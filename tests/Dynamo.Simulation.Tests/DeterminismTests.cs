@@ -13,29 +13,32 @@ public class DeterminismTests
     {
         var first = Runs.Of(profile, seed);
         // Runs.Of would return the cached report.
-        var second = SimulationRun.CarryOut(SimulationEnvironment.Draw(seed, FaultProfile.Find(profile)!));
+        var second = Simulations.Run(Simulations.Generate(seed, Simulations.FindProfile(profile)!));
         Assert.Equal(first.Hash, second.Hash);
         Assert.Equal(first.Events, second.Events);
         Assert.NotEqual(first.Hash, Runs.Of(profile, seed + 1).Hash);
     }
 
-    [Fact]
-    public void Another_process_gives_the_same_hash()
+    [Theory]
+    [InlineData("swarm", 11)]
+    [InlineData(Simulations.Tables, 1)]
+    public void Another_process_gives_the_same_hash(string profile, ulong seed)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true };
-        foreach (var argument in new[] { typeof(DeterminismTests).Assembly.Location, "swarm", "11" }) start.ArgumentList.Add(argument);
+        foreach (var argument in new[] { typeof(DeterminismTests).Assembly.Location, profile, $"{seed}" })
+            start.ArgumentList.Add(argument);
         using var process = Process.Start(start)!;
         var hash = process.StandardOutput.ReadToEnd().Trim();
         process.WaitForExit();
-        Assert.Equal(Runs.Of("swarm", 11).Hash, hash);
+        Assert.Equal(Runs.Of(profile, seed).Hash, hash);
     }
 
     [Fact]
     public void Tracing_does_not_change_the_hash()
     {
         using var story = new StringWriter();
-        var environment = SimulationEnvironment.Draw(5, FaultProfile.Find("partition")!);
-        var traced = SimulationRun.CarryOut(environment, story: story);
+        var environment = Simulations.Generate(5, Simulations.FindProfile("partition")!);
+        var traced = Simulations.Run(environment, story: story);
         Assert.Equal(Runs.Of("partition", 5).Hash, traced.Hash);
         Assert.Contains("the network splits", story.ToString(), StringComparison.Ordinal);
     }

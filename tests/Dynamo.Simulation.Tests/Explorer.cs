@@ -16,7 +16,7 @@ internal static class Explorer
     public static int Run(string[] args, TextWriter output)
     {
         var minutes = 10.0;
-        string[] known = [.. FaultProfile.All.Select(static profile => profile.Name)];
+        string[] known = [.. Simulations.Profiles.Select(static profile => profile.Name)];
         var profiles = known;
         foreach (var option in args.SelectMany(static argument => argument.Split('=', 2)).Chunk(2))
         {
@@ -102,7 +102,7 @@ internal static class Explorer
         /// <summary>The relative share of the time. The profiles that mix all faults get most of it.</summary>
         public int Weight => first is { LongValues: 0, RoundTrip: 0 }
             && first.Profile is "swarm" or FaultProfile.Churn or FaultProfile.Consistent or FaultProfile.Transactions
-                or FaultProfile.Streams
+                or FaultProfile.Streams or Simulations.Tables
                 ? 8
                 : 1;
 

@@ -14,7 +14,7 @@ internal static class MutantSearch
     public static void AssertCaught(string entry, string bug, string profile, Func<SimulationReport, bool> isCaught)
     {
         var crashes = 0;
-        foreach (var (seeds, report) in Simulate(MutantSeeds.Of(entry), bug, FaultProfile.Find(profile)!))
+        foreach (var (seeds, report) in Simulate(MutantSeeds.Of(entry), bug, Simulations.FindProfile(profile)!))
         {
             // A crash ends the run before the checkers see it.
             if (report.Crash is not null && ++crashes == MaxCrashes)
@@ -24,7 +24,7 @@ internal static class MutantSearch
             // A run that also fails without the planted bug proves nothing.
             var control = seeds.Schedule == seeds.Environment
                 ? Runs.Of(profile, seeds.Schedule)
-                : SimulationRun.CarryOut(seeds.Generate(FaultProfile.Find(profile)!));
+                : Simulations.Run(seeds.Generate(Simulations.FindProfile(profile)!));
             if (control.ExitCode != SimulationReport.Clean) continue;
             MutantSeeds.Record(entry, seeds);
             return;
@@ -43,7 +43,7 @@ internal static class MutantSearch
         }
 
         (RunSeeds, SimulationReport) Run(RunSeeds seeds) =>
-            (seeds, SimulationRun.CarryOut(seeds.Generate(profile), bug));
+            (seeds, Simulations.Run(seeds.Generate(profile), bug));
     }
 
     // A change to the protocol alters the schedule of a run, but its environment still has the faults and settings

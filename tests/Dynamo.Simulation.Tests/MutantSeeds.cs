@@ -8,7 +8,7 @@ namespace Dynamo.Simulation.Tests;
 internal sealed record RunSeeds(ulong Environment, ulong Schedule)
 {
     public SimulationEnvironment Generate(FaultProfile profile) =>
-        SimulationEnvironment.Draw(Environment, profile) with { Seed = Schedule };
+        Simulations.Generate(Environment, profile) with { Seed = Schedule };
 }
 
 /// <summary><c>mutant-seeds.txt</c>, a cache of the runs that expose the planted bugs. Thread-safe.</summary>
@@ -33,7 +33,7 @@ internal static class MutantSeeds
         lock (Known)
         {
             Known[entry] = seeds;
-            var entries = Known.Where(static pair => PlantedBug.Find(pair.Key.Split('/')[0]) is not null)
+            var entries = Known.Where(static pair => Simulations.FindBug(pair.Key.Split('/')[0]) is not null)
                 .Select(static pair => $"{pair.Key} {pair.Value.Environment} {pair.Value.Schedule}")
                 .Order(StringComparer.Ordinal);
             File.WriteAllText(PathOfFile(), string.Join('\n', [.. Lines.Where(IsComment), .. entries, ""]));

@@ -4,13 +4,13 @@ namespace Dynamo.Simulation.Tests;
 [Trait("Speed", "Slow")]
 public class MutantTests
 {
-    public static TheoryData<string> Bugs => [.. PlantedBug.All.Select(static bug => bug.Name)];
+    public static TheoryData<string> Bugs => [.. Simulations.Bugs.Select(static bug => bug.Name)];
 
     [Theory]
     [MemberData(nameof(Bugs))]
     public void Every_planted_bug_is_caught_in_its_profile(string name)
     {
-        var profile = PlantedBug.Find(name)!.Profile;
+        var profile = Simulations.FindBug(name)!.Profile;
         MutantSearch.AssertCaught(name, name, profile, report =>
             ExitCodeWithoutInvariants(report) is SimulationReport.Wrong or SimulationReport.NotAlive
             && (profile != FaultProfile.Consistent || report.Verdict.Findings.Any(IsInvariant)));
@@ -25,8 +25,8 @@ public class MutantTests
     [Fact]
     public void There_are_at_least_twelve_and_each_has_a_profile()
     {
-        Assert.True(PlantedBug.All.Length >= 12, $"There are only {PlantedBug.All.Length} planted bugs.");
-        Assert.All(PlantedBug.All, static bug => Assert.NotNull(FaultProfile.Find(bug.Profile)));
+        Assert.True(Simulations.Bugs.Length >= 12, $"There are only {Simulations.Bugs.Length} planted bugs.");
+        Assert.All(Simulations.Bugs, static bug => Assert.NotNull(Simulations.FindProfile(bug.Profile)));
     }
 
     private static bool IsInvariant(Finding finding) => finding.Checker == ConsensusInvariants.Name;

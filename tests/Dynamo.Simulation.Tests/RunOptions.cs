@@ -12,12 +12,12 @@ internal sealed record RunOptions(
 
     public SimulationReport Simulate()
     {
-        var environment = SimulationEnvironment.Draw(Seed, FaultProfile.Find(Profile)!, Nodes, Ops) with
+        var environment = Simulations.Generate(Seed, Simulations.FindProfile(Profile)!, Nodes, Ops) with
         {
             LongValues = LongValues,
             RoundTrip = TimeSpan.FromMilliseconds(RoundTrip),
         };
-        return SimulationRun.CarryOut(environment, Mutant);
+        return Simulations.Run(environment, Mutant);
     }
 
     private static string Option(string name, object? value) => value is null ? "" : $" --{name} {value}";

@@ -7,7 +7,7 @@ namespace Dynamo.Simulation.Tests;
 public class SeedTests
 {
     public static TheoryData<string> Profiles =>
-        [.. FaultProfile.All.Select(static p => p.Name).Where(static p => p != FaultProfile.TruncatePaper)];
+        [.. Simulations.Profiles.Select(static p => p.Name).Where(static p => p != FaultProfile.TruncatePaper)];
 
     [Theory]
     [MemberData(nameof(Profiles))]
@@ -28,7 +28,7 @@ public class SeedTests
         var divisor = profile switch
         {
             FaultProfile.Consistent => 4,
-            FaultProfile.Transactions or FaultProfile.Streams => 6,
+            FaultProfile.Transactions or FaultProfile.Streams or Simulations.Tables => 6,
             _ => 2,
         };
         Assert.True(
@@ -81,7 +81,7 @@ public class SeedTests
     public void Swarm_uses_every_fault_except_lying_disks_and_restores()
     {
         var drawn = Enumerable.Range(1, 200)
-            .Select(static seed => SimulationEnvironment.Draw((ulong)seed, FaultProfile.Find("swarm")!).Troubles)
+            .Select(static seed => Simulations.Generate((ulong)seed, Simulations.FindProfile("swarm")!).Troubles)
             .Aggregate((x, y) => x | y);
         Assert.Equal(Enum.GetValues<Trouble>().Aggregate((x, y) => x | y) & ~(Trouble.DiskLies | Trouble.Restore), drawn);
     }

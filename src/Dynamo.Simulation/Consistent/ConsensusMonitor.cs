@@ -23,7 +23,7 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     /// <summary>A description of each row on any disk, except the permanent one that an accepted loss leaves.</summary>
     public IEnumerable<string> Rows =>
         from row in StoredRows
-        where !row.Key.Equals(LogShard.GenerationKey(ConsistentWorkload.BucketType))
+        where !row.Key.Equals(LogShard.GenerationKey(simulator.Environment.ConsistentType))
         select $"{row.Key} on {row.Node}";
 
     private IEnumerable<PartitionId> Partitions =>
@@ -39,7 +39,7 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     /// <summary>Returns a node's durable state in a group, or null if it has none.</summary>
     public static GroupState? StateOf(SimulatedNode node, PartitionId partition)
     {
-        var type = new ConsistentType(ConsistentWorkload.BucketType, 0, default, 0);
+        var type = new ConsistentType(node.ConsistentType, 0, default, 0);
         return node.Disk.Durable.Cell(type.GroupCell(partition)) is { } bytes ? GroupState.Decode(bytes.Span) : null;
     }
 

@@ -21,6 +21,8 @@ internal sealed class ConsistentCluster
 
     public StoreRollback Rollback { get; }
 
+    public MembershipOperator Membership => _faults.Operator;
+
     public bool HasClockFaults => Environment.Troubles.HasFlag(Trouble.Clock);
 
     /// <summary>The microseconds by which a value may expire early or late. Clocks that jump give no bound.</summary>
@@ -70,6 +72,12 @@ internal sealed class ConsistentCluster
     {
         if (_simulator.Present.All(static node => node.Machine?.View?.ConsistentTypes.Count > 0))
             return Groups.AreSettled;
+        if (Environment.ConsistentType == TableType.Name)
+        {
+            _simulator.Request(_simulator.Nodes[0], TableType.Creation, static _ => { });
+            return false;
+        }
+
         var properties = new BucketProperties { Consistent = true, NVal = Environment.ConsistentNVal };
         _simulator.SetProperties(_simulator.Nodes[0], TypedBucket.OfType(ConsistentWorkload.BucketType), properties);
         return false;

@@ -321,9 +321,9 @@ internal sealed class SimulatedDisk : INodeStore
     private static IEnumerable<Key> MergeKeys(IEnumerable<Key> durable, List<Key>? added, Key? after)
     {
         if (added is null) return durable;
-        var all = new SortedSet<Key>(durable);
+        List<Key> all = [.. durable];
         foreach (var key in added)
-            if (after is null || key.CompareTo(after) > 0) all.Add(key);
+            if (key.CompareTo(after) > 0 && all.BinarySearch(key) is < 0 and var index) all.Insert(~index, key);
         return all;
     }
 

@@ -272,7 +272,7 @@ public sealed class PlantedBug
             static _ => new RestoreWithoutChecks()),
     ];
 
-    private PlantedBug(string name, string profile, string description, Func<Prng, Mutant> make) =>
+    internal PlantedBug(string name, string profile, string description, Func<Prng, Mutant> make) =>
         (Name, Profile, Sentence, Make) = (name, profile, description, make);
 
     /// <summary>Returns the mutant with this name, or null if there is none.</summary>

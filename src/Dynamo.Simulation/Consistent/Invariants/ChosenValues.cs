@@ -22,9 +22,10 @@ internal sealed class ChosenValues
     }
 
     /// <summary>Returns whether a row's put is chosen, and was chosen as another version too. Puts are unique.</summary>
+    /// <remarks>Those of the table layer are not: it repeats claims, definitions and restored items.</remarks>
     public bool IsAppliedTwice(GroupConfiguration configuration, Key key, ConsistentRow row) =>
         row.Record.Siblings is [{ Value: { } value }] && _chosen.GetValueOrDefault(key) == row.Accepted
-        && !SortedBucket.IsReserved(key.Bucket)
+        && !SortedBucket.IsReserved(key.Bucket) && !TableType.Contains(key.Bucket)
         && configuration.Voters.Any(voter => ConsistentRow.LastWriteOf(row.Record, voter) == row.Accepted.Value)
         && (key, Convert.ToBase64String(value.Body.Span)) is var put
         && !_puts.TryAdd(put, row.Accepted) && _puts[put] != row.Accepted;

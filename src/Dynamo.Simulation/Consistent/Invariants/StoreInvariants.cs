@@ -145,7 +145,7 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
     private PartitionId? PartitionOf(string metadataName)
     {
         for (var i = 0; i < simulator.Environment.Partitions && metadataName.StartsWith("group/", StringComparison.Ordinal); i++)
-            if (metadataName == ConsistentType.GroupCell(ConsistentWorkload.BucketType, new PartitionId(i)))
+            if (metadataName == ConsistentType.GroupCell(simulator.Environment.ConsistentType, new PartitionId(i)))
                 return new PartitionId(i);
         return null;
     }

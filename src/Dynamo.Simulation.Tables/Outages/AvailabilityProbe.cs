@@ -1,0 +1,103 @@
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>Checks that a call succeeds during an outage if the groups that it needs have a majority.</summary>
+/// <remarks>
+/// The needs are those in docs/reference/dynamodb-api.md. The probe has its own table and sends one call at a time,
+/// without retries, so contention excuses nothing.
+/// </remarks>
+internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal, bool hasStream)
+{
+    public const string Name = "calls succeed while their groups have a majority";
+
+    private const int Calls = 20, StalledWrites = 70;
+
+    private readonly Requests _table = new("probes");
+    private string _tableId = "";
+    private OutageFault _fault = null!;
+    private IReadOnlyList<SimulatedNode> _nodes = [];
+
+    private Ring Ring => cluster.Simulator.Ring;
+
+    private bool AreAllAvailable => Enumerable.Range(0, Ring.PartitionCount).All(i => HasMajority(new PartitionId(i)));
+
+    public async Task Prepare()
+    {
+        await cluster.Insist("CreateTable", _table.Create(hasIndex: true, hasStream), "ResourceInUseException");
+        _tableId = (await cluster.Insist("DescribeTable", _table.Table())).Body.Text("Table", "TableId")!;
+        await Task.WhenAll(ItemNames.Hot.Select((name, i) => cluster.Insist("PutItem", _table.Put(name, i + 1))));
+    }
+
+    /// <summary>Sends calls through the given nodes for the duration of a fault.</summary>
+    public async Task Run(OutageFault fault, IReadOnlyList<SimulatedNode> nodes)
+    {
+        _fault = fault;
+        _nodes = nodes;
+        for (var end = cluster.Now + fault.Duration; cluster.Now < end;)
+        {
+            await Probe(cluster.Pick(ItemNames.Hot), journal.NextId());
+            await cluster.Delay(cluster.Random.Jitter(fault.Duration / Calls));
+        }
+
+        // An item can hold only so many changes that its log has not taken.
+        if (!hasStream || AreAllAvailable || ItemNames.Hot.FirstOrDefault(IsAvailable) is not { } item) return;
+        for (var i = 0; i < StalledWrites; i++)
+            if (!await Check("PutItem", _table.Put(item, journal.NextId()), true, KnownLimits.StalledLog)) return;
+    }
+
+    private Task<bool> Probe(string item, long value)
+    {
+        var moving = _fault.IsResize ? KnownLimits.MovingGroups : null;
+        return cluster.Random.Below(8) switch
+        {
+            0 => Check("GetItem", _table.Get(item), IsAvailable(item)),
+            1 => Check("PutItem", _table.Put(item, value), IsAvailable(item)),
+            2 => Check("UpdateItem", _table.Update(item, value), IsAvailable(item)),
+            3 => Check("Query", _table.Query(item), IsAvailable(item), moving),
+            4 => Check("Query", _table.QueryIndex(ItemNames.GroupOf(value)), AreAllAvailable, moving),
+            5 => Check("Scan", _table.Scan(), AreAllAvailable, moving),
+            6 => Check("DescribeTable", _table.Table(), hasGroups: true),
+            _ => Transact(value),
+        };
+    }
+
+    // A transaction that fails can leave locks, so each has new items, outside the partition keys that are queried.
+    private Task<bool> Transact(long value)
+    {
+        List<string> items =
+            [.. Enumerable.Range(0, 2 + cluster.Random.Below(9)).Select(i => $"t{i}-{value}").Where(IsAvailable)];
+        var limit = AreAllAvailable ? null : KnownLimits.TransactionRecord;
+        return Check("TransactWriteItems", _table.PutAll(items, value), items.Count > 0, limit);
+    }
+
+    // Sends a call if it has to succeed, and returns whether it did.
+    private async Task<bool> Check(string operation, object request, bool hasGroups, string? knownLimit = null)
+    {
+        if (!hasGroups || !HasMajority(Ring.PartitionOf(TableType.CatalogKey(_table.TableName)))) return false;
+        var (node, began) = (cluster.Pick(_nodes), cluster.Now);
+        var response = await cluster.Call(operation, request, node);
+        if (!AreAllAvailable) journal.Situations.Add("a call while another group has no majority");
+        if (response.IsOk) return true;
+        var message = $"With {_fault}, {operation} at {node.Name} "
+            + $"({began / 1e6:F6} to {cluster.Now / 1e6:F6} s) returned {response}";
+        if (knownLimit is null) journal.Report(Name, message);
+        else journal.Expected.Add(new Finding(knownLimit, message));
+        return false;
+    }
+
+    private bool IsAvailable(string item) =>
+        HasMajority(Ring.PartitionOf(Key.OfSorted(TableType.Name, _tableId, _table.PartitionKeyOf(item), item)));
+
+    private bool HasMajority(PartitionId partition)
+    {
+        var owners = Ring.PreferenceList(partition, TableType.Properties.NVal);
+        return 2 * _fault.Down.Count(node => owners.Contains(node.Name)) < owners.Length;
+    }
+}
+
+/// <summary>The limits of availability whose failures are expected findings.</summary>
+internal static class KnownLimits
+{
+    public const string MovingGroups = "a group that gains two voters serves no range until they have copied it";
+    public const string StalledLog = "an item accepts few writes while its log is stalled";
+    public const string TransactionRecord = "a transaction's record can be in a group without a majority";
+}

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>The profiles, mutants and experiments of the simulator, including those of the table layer.</summary>
+internal static class Simulations
+{
+    /// <summary>The name of the profile that runs the table layer.</summary>
+    public const string Tables = "tables";
+
+    public static ImmutableArray<FaultProfile> Profiles { get; } =
+    [
+        .. FaultProfile.All,
+        new(Tables, "DynamoDB tables stay correct under faults, and available during an outage", Trouble.None),
+    ];
+
+    public static ImmutableArray<PlantedBug> Bugs { get; } = [.. PlantedBug.All, .. TableMutant.All];
+
+    public static IReadOnlyList<PaperExperiment> Experiments { get; } =
+    [
+        .. PaperExperiment.All,
+        new("scale", "how the traffic of tables grows with the number of nodes and tables (not in the paper)",
+            static seed => new ScaleExperiment(seed).Run()),
+    ];
+
+    public static FaultProfile? FindProfile(string name) => Profiles.FirstOrDefault(profile => profile.Name == name);
+
+    public static PlantedBug? FindBug(string name) => Bugs.FirstOrDefault(bug => bug.Name == name);
+
+    public static PaperExperiment? FindExperiment(string name) =>
+        Experiments.FirstOrDefault(experiment => experiment.Name == name);
+
+    /// <inheritdoc cref="SimulationEnvironment.Draw"/>
+    public static SimulationEnvironment Generate(
+        ulong seed, FaultProfile profile, int? nodes = null, int? operations = null) => profile.Name == Tables
+        ? TableEnvironment.Generate(seed, profile, nodes, operations)
+        : SimulationEnvironment.Draw(seed, profile, nodes, operations);
+
+    /// <inheritdoc cref="SimulationRun.CarryOut"/>
+    public static SimulationReport Run(
+        SimulationEnvironment environment, string? mutant = null, TextWriter? story = null)
+    {
+        if (environment.Profile.Name != Tables) return SimulationRun.CarryOut(environment, mutant, story);
+        var bug = mutant is null ? null
+            : FindBug(mutant) ?? throw new ArgumentException($"There is no mutant {mutant}.", nameof(mutant));
+        return TableRun.Run(environment, bug?.Make(new Prng(environment.Seed ^ 0xB06)), story);
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using System.Text;
+using Dynamo.Http;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>A planted bug that alters the table layer's requests to its node, or their outcomes.</summary>
+internal abstract class TableMutant : Mutant
+{
+    public static readonly ImmutableArray<PlantedBug> All =
+    [
+        new("cut-by-publication", Simulations.Tables, "a restore dates each change by its publication",
+            static _ => new CutByPublication()),
+        new("serve-expired-definition", Simulations.Tables, "a cached definition is used until it is invalidated",
+            static _ => new ServeExpiredDefinition()),
+        new("backfill-skips-write", Simulations.Tables, "a backfill leaves an item to the client that is writing it",
+            static _ => new BackfillSkipsWrite()),
+        new("trim-during-restore", Simulations.Tables, "a log is trimmed although a restore holds it",
+            static _ => new TrimDuringRestore()),
+    ];
+
+    private readonly AsyncLocal<string?> _operation = new();
+
+    /// <summary>The API operation that the calling code serves, or null in the sweep.</summary>
+    protected string? Operation => _operation.Value;
+
+    public void OnCall(string operation) => _operation.Value = operation;
+
+    /// <summary>Executes a request in place of <see cref="TableProcess.Execute"/>.</summary>
+    public abstract Task<Outcome> Execute(TableProcess process, ClientRequest request);
+
+    private sealed class CutByPublication : TableMutant
+    {
+        public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
+        {
+            var outcome = await process.Execute(request);
+            return outcome is LogSlice slice ? slice with { Pages = [.. slice.Pages.Select(Redate)] } : outcome;
+        }
+
+        private static LogPage Redate(LogPage page) => page.Time == 0 ? page : page with
+        {
+            Entries = [.. page.Entries.Select(entry => entry with { Change = entry.Change with { Time = page.Time } })],
+        };
+    }
+
+    private sealed class ServeExpiredDefinition : TableMutant
+    {
+        private readonly Dictionary<(TableProcess Process, Key Key, long Stamp), Outcome> _cached = [];
+
+        public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
+        {
+            if (request is not GetRequest { Key: var key } || key.Bucket != TableType.CatalogBucket
+                || Operation?.Contains("Item", StringComparison.Ordinal) != true) return await process.Execute(request);
+            var stamp = process.Service.Node.TableMailbox()!.StampOf(Encoding.UTF8.GetString(key.SortKey));
+            if (_cached.TryGetValue((process, key, stamp), out var outcome)) return outcome;
+            outcome = await process.Execute(request);
+            if (outcome is Found found && DynamoDb.TableCodec.Decode(found.Siblings[0].Value!).IsServing)
+                _cached[(process, key, stamp)] = outcome;
+            return outcome;
+        }
+    }
+
+    // The writer may have used the definition without the index.
+    private sealed class BackfillSkipsWrite : TableMutant
+    {
+        private readonly Dictionary<Key, (long At, Outcome Outcome)> _written = [];
+
+        public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
+        {
+            if (request is not ConsistentWriteRequest { Value: not null, Key: var key })
+                return await process.Execute(request);
+            var time = process.Service.Time;
+            if (Operation is null && _written.TryGetValue(key, out var last) && time.GetTimestamp() < last.At + Second)
+                return last.Outcome;
+            var outcome = await process.Execute(request);
+            if (Operation is "PutItem" or "UpdateItem" && outcome is Stored)
+                _written[key] = (time.GetTimestamp(), outcome);
+            return outcome;
+        }
+    }
+
+    private sealed class TrimDuringRestore : TableMutant
+    {
+        public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
+        {
+            if (Operation is null && request is ReadLogRequest read
+                && await process.Execute(new LogExtentRequest(read.Bucket, read.Log, Drains: false))
+                    is LogExtent extent)
+                await process.Execute(new TrimLogRequest(read.Bucket, read.Log, extent.Ends) { MayWriteTables = true });
+            return await process.Execute(request);
+        }
+    }
+}

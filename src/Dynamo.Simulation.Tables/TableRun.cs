@@ -1,0 +1,99 @@
+using System.Diagnostics;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>A run of the tables profile: random faults, an outage with availability checks, and final reads.</summary>
+internal sealed class TableRun
+{
+    private readonly TableCluster _cluster;
+    private readonly ConsistentCluster _faults;
+    private readonly RunJournal _journal = new();
+    private readonly TableOperator[] _operators;
+    private readonly ItemClients _clients;
+
+    private TableRun(TableCluster cluster)
+    {
+        _cluster = cluster;
+        _faults = new ConsistentCluster(Simulator);
+        _clients = new ItemClients(cluster, _journal);
+        _operators = [new(cluster, _journal, "orders"), new(cluster, _journal, "carts")];
+    }
+
+    private Simulator Simulator => _cluster.Simulator;
+
+    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
+    {
+        foreach (var line in environment.Describe()) output?.WriteLine(line);
+        return SimulatedRuntime.OnOwnThread(() => new TableRun(new TableCluster(environment, mutant, output)).Run());
+    }
+
+    private SimulationReport Run()
+    {
+        var clock = Stopwatch.StartNew();
+        string? crash = null, livenessViolation = null;
+        try
+        {
+            livenessViolation = RunFaults() ?? RunOutage() ?? Finish();
+
+            // The history of an unfinished run lacks the writes that are in flight.
+            if (livenessViolation is null) TableChecker.Check(_journal, _cluster.ClockError);
+        }
+        catch (Exception error)
+        {
+            crash = error.ToString();
+        }
+
+        if (Simulator.Invariants!.FirstViolation is { } violation) _journal.Report(ConsensusInvariants.Name, violation);
+        return new SimulationReport
+        {
+            Environment = Simulator.Environment,
+            Crash = _cluster.Runtime.Escape ?? crash,
+            NotLive = livenessViolation,
+            Verdict = _journal.Verdict,
+            ExpectedFindings = [.. _journal.Expected.DistinctBy(static finding => finding.Checker)],
+            Situations = _journal.Situations,
+            Acknowledged = _journal.Tables.SelectMany(static table => table.Operations)
+                .Count(static operation => operation is { IsRead: false, Outcome: RegisterOutcome.Ok }),
+            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
+            WallTime = clock.Elapsed,
+            Events = Simulator.Events,
+            Hash = Simulator.Trace.Hash,
+        };
+    }
+
+    // Each phase returns the liveness violation, or null if there is none.
+    private string? RunFaults()
+    {
+        if (Simulator.Network.WithoutFaults(() => _faults.Start(CreateTables)) is { } notReady) return notReady;
+        var environment = Simulator.Environment;
+        var operations = environment.Operations - (environment.Operations / 3);
+        var duration = (long)environment.Think.TotalMicroseconds * operations / environment.Clients;
+        StartLoad(operations, duration);
+        Simulator.Run(duration);
+        var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
+        _faults.HealAll();
+        return _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups();
+    }
+
+    private string? CreateTables()
+    {
+        var creation = Task.WhenAll(_operators.Select(static tables => tables.Create()));
+        _cluster.Watch(creation);
+        return Simulator.Run(LivenessLimit, () => creation.IsCompleted) ? null : "The tables cannot be created.";
+    }
+
+    private string? RunOutage() => new Outage(_cluster, _faults, _journal)
+        .Run(duration => StartLoad(Simulator.Environment.Operations / 3, duration));
+
+    private void StartLoad(int operations, long duration)
+    {
+        _clients.Start(operations, duration);
+        foreach (var tables in _operators) tables.Start(operations / 14, duration);
+    }
+
+    private string? Finish()
+    {
+        foreach (var tables in _operators) tables.Finish(_clients);
+        return _cluster.AwaitTasks();
+    }
+}

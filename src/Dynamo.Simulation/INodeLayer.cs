@@ -1,0 +1,13 @@
+using Dynamo.Core;
+
+namespace Dynamo.Simulation;
+
+/// <summary>Code that runs in a simulated node's process, on top of its state machines.</summary>
+internal interface INodeLayer
+{
+    /// <summary>Handles a message for <see cref="MessageRoom.Telemetry"/>.</summary>
+    void OnMessage(NodeId from, Message message);
+
+    /// <summary>Reports that the process has ended.</summary>
+    void OnKilled();
+}
