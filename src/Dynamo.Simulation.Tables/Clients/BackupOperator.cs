@@ -27,7 +27,11 @@ internal sealed class BackupOperator(TableCluster cluster, RunJournal journal)
     {
         var (target, began) = (NewName(), Math.Min(cluster.Now, table.Life.Until));
         var request = new { SourceTableName = table.Name, TargetTableName = target, UseLatestRestorableTime = true };
-        await cluster.Insist(ToTime, request, Exists);
+
+        // The request is rejected if several deleted tables with this name can be restored.
+        var mayBeAmbiguous = !table.Life.IsOn && journal.Tables.Count(other => other.Name == table.Name) > 1;
+        var response = await cluster.Insist(ToTime, request, mayBeAmbiguous ? [Exists, ApiResponse.Invalid] : [Exists]);
+        if (response.Error == ApiResponse.Invalid) return;
         var situation = table.Life.IsOn ? "a restore of the latest state" : "a restore of a deleted table";
         cluster.Start($"the restore {target}", () => Read(table, target, began, cluster.Now, situation));
     }
