@@ -19,6 +19,9 @@ internal enum ExpressionKinds
 
     /// <summary>The operation has no legacy parameters, as in transactions.</summary>
     NoLegacy = 32,
+
+    /// <summary>Values without any expression are accepted and ignored, as in a transaction's put.</summary>
+    IgnoresLoneValues = 64,
 }
 
 /// <summary>The expressions of a request, or their equivalents from its legacy parameters. Each may be null.</summary>
@@ -69,7 +72,12 @@ internal sealed class RequestExpressions
         CheckNotMixed(given, legacy);
         if (names is not null && given.Length == 0)
             throw ApiException.Validation("ExpressionAttributeNames can only be specified when using expressions");
-        if (values is not null && given is [] or ["ProjectionExpression"])
+        if (values is not null && given is [] && kinds.HasFlag(ExpressionKinds.IgnoresLoneValues))
+        {
+            // The values must still be valid.
+            _ = new Placeholders(names: null, values);
+        }
+        else if (values is not null && given is [] or ["ProjectionExpression"])
         {
             var missing = Accepted(withValues).ToArray();
             throw ApiException.Validation("ExpressionAttributeValues can only be specified when using expressions: "

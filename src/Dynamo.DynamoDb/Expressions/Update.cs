@@ -43,6 +43,22 @@ internal sealed class Update(ImmutableArray<UpdateAction> actions, PathTree path
         }
     }
 
+    /// <summary>Rejects an update whose key and values alone are too large, whatever the stored item is.</summary>
+    public void CheckAssignedSize(Item key)
+    {
+        long size = key.Size;
+        foreach (var action in actions)
+        {
+            if (action is not { Kind: UpdateKind.Set or UpdateKind.Add, Operand: Constant constant }) continue;
+
+            // A sum can be shorter than its operand.
+            if (action.Kind == UpdateKind.Add && constant.Value.Type == AttributeType.N) continue;
+            size += constant.Value.Size + (action.Path.Steps.Length == 1 ? action.Path.Attribute.Length : 0);
+        }
+
+        if (size > Item.MaxSize) throw TooLarge();
+    }
+
     /// <summary>Returns the top-level attributes that the update sets to an empty value from the request.</summary>
     public Item EmptyAssignments() => Item.Of(
         from action in actions

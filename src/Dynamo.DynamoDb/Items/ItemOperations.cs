@@ -45,6 +45,7 @@ internal static class ItemOperations
 
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
         var write = parameters.On(table);
+        parameters.Update?.CheckAssignedSize(parameters.Attributes);
         await call.Admission.Enter(table, CallCost.Of(write)).ConfigureAwait(false);
 
         // The charge for a write depends on the item that it replaces.

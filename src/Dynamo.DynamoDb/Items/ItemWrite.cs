@@ -41,6 +41,7 @@ internal sealed record WriteParameters(WriteKind Kind, Item Attributes)
         var kinds = ExpressionKinds.Condition;
         if (kind == WriteKind.Update) kinds |= ExpressionKinds.Update;
         if (!allowsLegacy) kinds |= ExpressionKinds.NoLegacy;
+        if (!allowsLegacy && kind == WriteKind.Put) kinds |= ExpressionKinds.IgnoresLoneValues;
         var expressions = RequestExpressions.Read(request.Json, kinds);
         return write with
         {
