@@ -10,6 +10,9 @@ internal sealed class CommandFailure(int exitCode, string message) : Exception(m
 
     /// <summary>Whether a request got no response, although the node may have received it.</summary>
     public bool MayHaveBeenReceived { get; init; }
+
+    /// <summary>Whether a DynamoDB endpoint responded with a server error that is not one of its API.</summary>
+    public bool LacksErrorCode { get; init; }
 }
 
 /// <summary>The exit codes, as listed by <c>dynamo --help</c>.</summary>

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Dynamo.Cli.Copy;
+using Dynamo.Cli.Copy.Following;
 using Dynamo.Cli.Copy.Tables;
 using Dynamo.Cli.Http;
+using Dynamo.Cli.Streams;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
@@ -22,12 +24,14 @@ internal sealed class CopyCommand
         restores keys that were deleted since. In another cluster, such keys are reported, and restored with --undelete.
 
         For a DynamoDB endpoint, the credentials come only from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and
-        AWS_SESSION_TOKEN.
+        AWS_SESSION_TOKEN. With --follow, the copy of a table continues with the puts and deletes in its stream, and
+        shows its lag. To finish, stop the writers and then disable the stream.
 
         Examples:
           dynamo copy --from http://riak:8098 --type sets --type maps
           dynamo copy --from http://old:8098 --to http://new:8098 --bucket carts --rate 500
           dynamo copy --from dynamodb+https://dynamodb.eu-west-1.amazonaws.com --table orders
+          dynamo copy --from dynamodb+https://dynamodb.eu-west-1.amazonaws.com --table orders --follow
           dynamo copy --from /var/backups/shop --bucket carts    from a backup of all nodes
           dynamo copy --from /var/backups/shop --table orders --as orders-restored
           dynamo copy --from http://old:8098 --dry-run           count the keys
@@ -83,6 +87,16 @@ internal sealed class CopyCommand
         "--from-region", "REGION",
         "Sign requests to DynamoDB for this region. Default: from the URL, then AWS_REGION.");
 
+    private readonly Option<bool> _follow =
+        Flag("--follow", "Keep copying the changes of a DynamoDB table, until its stream is disabled.");
+
+    private readonly Option<Uri?> _streams = new("--from-streams")
+    {
+        Description = "The DynamoDB Streams endpoint for --follow. Default: derived from --from.",
+        HelpName = "URL",
+        CustomParser = Session.Address,
+    };
+
     private readonly Option<int?> _rate =
         Valued<int?>("--rate", "KEYS", "Write, or verify, at most this many keys per second. Default: no limit.");
 
@@ -122,7 +136,7 @@ internal sealed class CopyCommand
         var command = new DocumentedCommand("copy", Summary, Details)
         {
             _from, _to, _types, _buckets, _deletes, _dryRun, _verify, _rate, _parallel, _notes, _allowStale, _sourceId,
-            _keyFile, _tables, _as, _region, _undelete,
+            _keyFile, _tables, _as, _region, _undelete, _follow, _streams,
         };
         foreach (var option in _sourceAccess.All) command.Options.Add(option);
         command.Validators.Add(result =>
@@ -138,6 +152,10 @@ internal sealed class CopyCommand
                 result.AddError("--notes must name a file.");
             if (result.GetValue(_verify) && (result.GetValue(_deletes) || result.GetValue(_dryRun)))
                 result.AddError("--verify cannot be combined with --deletes or --dry-run.");
+            if (result.GetValue(_follow) && (result.GetValue(_verify) || result.GetValue(_dryRun)))
+                result.AddError("--follow cannot be combined with --verify or --dry-run.");
+            if (result.GetValue(_follow) && result.GetValue(_tables) is not [_])
+                result.AddError("--follow needs exactly one --table. Run a copy per table, each with its own --notes.");
         });
         command.SetAction(Run);
         return command;
@@ -152,7 +170,8 @@ internal sealed class CopyCommand
             Buckets = parse.GetValue(_buckets) ?? [],
             Tables = parse.GetValue(_tables) ?? [],
             Renaming = parse.GetValue(_as) is { } name && name != parse.GetValue(_tables)![0] ? new(name) : null,
-            Deletes = parse.GetValue(_deletes),
+            Deletes = parse.GetValue(_deletes) && !parse.GetValue(_follow),
+            Follows = parse.GetValue(_follow),
             IsDryRun = parse.GetValue(_dryRun),
             Rate = parse.GetValue(_rate),
         };
@@ -166,7 +185,9 @@ internal sealed class CopyCommand
     private async Task FromStore(
         ParseResult parse, string from, CopyOptions selection, CopyReport report, CancellationToken cancel)
     {
-        Reject(parse, $"applies only to DynamoDB, whose URL starts with {DynamoDbEndpoint.Prefix}", _region);
+        Reject(
+            parse, $"applies only to DynamoDB, whose URL starts with {DynamoDbEndpoint.Prefix}", _region, _follow,
+            _streams);
         var sources = new CopySources(
             _sourceAccess.Read(parse), parse.GetValue(_parallel) ?? DefaultParallel,
             parse.GetValue(_allowStale), Retry)
@@ -208,6 +229,9 @@ internal sealed class CopyCommand
         using var source = new DynamoDbSource(
             endpoint, endpoint.CreateClient(_sourceAccess.Read(parse), _session.Terminal),
             parse.GetValue(_parallel) ?? DefaultParallel, Retry);
+        using var streams = !options.Follows ? null : new DynamoDbConnection(
+            parse.GetValue(_streams) ?? endpoint.StreamsUrl(), _sourceAccess.Read(parse), _session.Terminal,
+            endpoint.Region);
         using var target = await OpenTarget(parse, cancel);
         report.Print($"From {source.Name} to {target.Reader.Name}.");
         if (parse.GetValue(_verify))
@@ -219,7 +243,10 @@ internal sealed class CopyCommand
         await Copy(parse, options, report, (notes, path) =>
         {
             CheckpointValidator.ValidateImport(notes, path, source.Id, target);
-            return new TableCopier(source, new(target, notes, options, report), CopyRun.NextNumber(notes)).Run(cancel);
+            var run = new TableRun(target, notes, options, report);
+            return streams is null
+                ? new TableCopier(source, run, CopyRun.NextNumber(notes)).Run(cancel)
+                : TableFollower.Run(source, new StreamsClient(streams, Retry), run, cancel);
         });
     }
 
@@ -248,7 +275,7 @@ internal sealed class CopyCommand
             throw new CommandFailure(failure.ExitCode, $"{failure.Message} Run the copy again to continue.");
         }
 
-        report.Summarize();
+        if (!options.Follows) report.Summarize();
     }
 
     private static void Reject(ParseResult parse, string reason, params Option[] options)

@@ -29,6 +29,9 @@ internal sealed record CopyOptions
     /// <summary>Whether to delete copied keys that the source no longer has.</summary>
     public bool Deletes { get; init; }
 
+    /// <summary>Whether to copy the puts and deletes of the source's stream until it ends.</summary>
+    public bool Follows { get; init; }
+
     /// <summary>Whether to list the source without writing anything.</summary>
     public bool IsDryRun { get; init; }
 

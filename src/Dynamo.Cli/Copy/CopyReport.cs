@@ -84,9 +84,17 @@ internal sealed class CopyReport(Terminal terminal, bool isJson, bool isDryRun)
         {
             if (_current is not { } tally || isJson || Stopwatch.GetElapsedTime(_refreshed) < _interval) return;
             _refreshed = Stopwatch.GetTimestamp();
-            var line = $"{Name(tally)}: {Count(tally.Keys, Noun)} so far"
-                + (tally.IsVerification ? "" : $", {Number(tally.Brought)} {Verb}");
-            _hasProgressLine = terminal.IsInteractive;
+            Progress($"{Name(tally)}: {Count(tally.Keys, Noun)} so far"
+                + (tally.IsVerification ? "" : $", {Number(tally.Brought)} {Verb}"));
+        }
+    }
+
+    /// <summary>Shows a line that the next one replaces on a terminal, and otherwise on standard error.</summary>
+    public void Progress(string line)
+    {
+        lock (_lock)
+        {
+            _hasProgressLine = terminal.IsInteractive && !isJson;
             if (_hasProgressLine) terminal.Text.Write($"\r{line}\e[K");
             else terminal.Error.WriteLine(line);
         }

@@ -12,20 +12,22 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Streams;
 
-/// <summary>Sends calls to a node's DynamoDB port. The AWS SDK for DynamoDB lacks those of the Streams API.</summary>
+/// <summary>Sends calls to a DynamoDB endpoint. The AWS SDK for DynamoDB lacks those of the Streams API.</summary>
 /// <param name="url">The endpoint.</param>
 /// <param name="access">The TLS settings.</param>
 /// <param name="terminal">Provides the access key in the environment. Without one, calls are not signed.</param>
-internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal terminal) : IDisposable
+/// <param name="region">The region of a copy's source, which may be behind a proxy; null for a node.</param>
+internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal terminal, string? region = null)
+    : IDisposable
 {
-    private const string Algorithm = "AWS4-HMAC-SHA256", SignedHeaders = "host;x-amz-date;x-amz-target";
+    private const string Algorithm = "AWS4-HMAC-SHA256";
 
     private readonly HttpClient _http = new(new SocketsHttpHandler
     {
         AllowAutoRedirect = false,
         ConnectTimeout = TimeSpan.FromSeconds(5),
         SslOptions = access.Tls(),
-        UseProxy = false,
+        UseProxy = region is not null && !url.IsLoopback,
     })
     {
         Timeout = TimeSpan.FromSeconds(30),
@@ -80,12 +82,14 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
         if (status == HttpStatusCode.OK && json is { } response) return response;
         var code = Member("__type")?.Split('#')[^1];
         var message = TerminalText.Escape(Member("message") ?? Member("Message") ?? $"The status is {(int)status}.");
-        if (status >= HttpStatusCode.InternalServerError || code is "ThrottlingException" or "LimitExceededException")
-            throw new CommandFailure(ExitCode.Unavailable, message);
+        if (status >= HttpStatusCode.InternalServerError || DynamoDbSource.IsThrottling(code))
+            throw new CommandFailure(ExitCode.Unavailable, message) { LacksErrorCode = code is null };
         if (code is not null) throw new ApiException(code, message);
         throw new CommandFailure(
             ExitCode.Failure,
-            $"{Address} does not serve the DynamoDB API. Name a node's DynamoDB port with --endpoint.");
+            region is null
+                ? $"{Address} does not serve the DynamoDB API. Name a node's DynamoDB port with --endpoint."
+                : $"{Address} does not serve the DynamoDB Streams API. Name its endpoint with --from-streams.");
 
         string? Member(string name) => json is { } error ? JsonInput.Member(error, name)?.ToString() : null;
     }
@@ -96,9 +100,22 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
         if (terminal.Variable("AWS_ACCESS_KEY_ID") is not { } id
             || terminal.Variable("AWS_SECRET_ACCESS_KEY") is not { } secret) return;
         var time = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        var scope = $"{time[..8]}/{TableDefinition.Region}/dynamodb/aws4_request";
-        var canonical = $"POST\n/\n\nhost:{url.Authority}\nx-amz-date:{time}\nx-amz-target:{target}\n\n"
-            + $"{SignedHeaders}\n{Hash(body)}";
+        var scope = $"{time[..8]}/{region ?? TableDefinition.Region}/dynamodb/aws4_request";
+        var headers = new SortedDictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["host"] = url.Authority,
+            ["x-amz-date"] = time,
+            ["x-amz-target"] = target,
+        };
+        if (region is not null && terminal.Variable("AWS_SESSION_TOKEN") is { } session)
+        {
+            headers["x-amz-security-token"] = session;
+            request.Headers.TryAddWithoutValidation("X-Amz-Security-Token", session);
+        }
+
+        var names = string.Join(';', headers.Keys);
+        var lines = string.Concat(headers.Select(static header => $"{header.Key}:{header.Value}\n"));
+        var canonical = $"POST\n/\n\n{lines}\n{names}\n{Hash(body)}";
         var text = $"{Algorithm}\n{time}\n{scope}\n{Hash(Encoding.UTF8.GetBytes(canonical))}";
         var signature = scope.Split('/').Append(text).Aggregate(
             Encoding.UTF8.GetBytes($"AWS4{secret}"),
@@ -106,7 +123,7 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
         request.Headers.Add("X-Amz-Date", time);
         request.Headers.TryAddWithoutValidation(
             "Authorization",
-            $"{Algorithm} Credential={Uri.EscapeDataString(id)}/{scope}, SignedHeaders={SignedHeaders}, "
+            $"{Algorithm} Credential={Uri.EscapeDataString(id)}/{scope}, SignedHeaders={names}, "
             + $"Signature={Convert.ToHexStringLower(signature)}");
     }
 }

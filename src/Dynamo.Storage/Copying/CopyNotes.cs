@@ -8,11 +8,12 @@ namespace Dynamo.Storage;
 /// <code>
 ///   brought  b | n | run | tag | versions      per key: last run that saw it, source's tag, CopiedVersions.ToCheckpoint
 ///   said     name | text                       settings: source, target, store ids, the source's properties
+///   changed  position | queue | key | ...      with --follow, the keys that the source's stream has reported
 ///   b = bucket, n = key name
 /// </code>
 /// Thread-safe. Completed writes survive a process crash.
 /// </remarks>
-internal sealed class CopyNotes : IDisposable
+internal sealed partial class CopyNotes : IDisposable
 {
     /// <summary>The path for a checkpoint that is not kept.</summary>
     public const string Temporary = "";

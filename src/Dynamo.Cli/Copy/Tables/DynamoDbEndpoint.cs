@@ -43,6 +43,18 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
             : throw new CommandFailure(ExitCode.Usage, $"The region must be a name such as {DefaultRegion}.");
     }
 
+    /// <summary>Returns the endpoint of the Streams API: a separate host at AWS, and otherwise this one.</summary>
+    /// <exception cref="CommandFailure">It cannot be derived.</exception>
+    public Uri StreamsUrl()
+    {
+        if (AwsHost().Match(Url.Host) is not { Success: true } host) return Url;
+        if (host.Groups["vpc"].Success)
+            throw new CommandFailure(ExitCode.Usage, "With a VPC endpoint, --follow needs --from-streams.");
+        var domain = host.Groups["domain"].Value;
+        var service = $"streams{(domain == "api.aws" ? '-' : '.')}dynamodb{host.Groups["fips"].Value}";
+        return new UriBuilder(Url) { Host = $"{service}.{host.Groups["region"].Value}.{domain}" }.Uri;
+    }
+
     /// <summary>Creates a client that sends requests only to this endpoint, and leaves retries to its caller.</summary>
     /// <param name="access">The TLS settings.</param>
     /// <param name="terminal">Provides the environment variables that hold the credentials.</param>
@@ -76,7 +88,8 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
     }
 
     [GeneratedRegex(
-        @"(^|\.)(dynamodb|dynamodb-fips|ddb)\.(?<region>[a-z0-9-]+)\.(vpce\.)?(amazonaws\.com(\.cn)?|api\.aws)$")]
+        @"(^|\.)(dynamodb(?<fips>-fips)?|ddb)\.(?<region>[a-z0-9-]+)\.(?<vpc>vpce\.)?"
+        + @"(?<domain>amazonaws\.com(\.cn)?|api\.aws)$")]
     private static partial Regex AwsHost();
 
     private sealed class Connections(Uri url, NodeAccess access) : HttpClientFactory

@@ -25,6 +25,18 @@ internal sealed class DynamoDbSource(
     /// <summary>The identity of the source in a checkpoint.</summary>
     public string Id => $"dynamodb {endpoint.Url} {endpoint.Region}";
 
+    /// <summary>The maximum number of concurrent requests of a scan.</summary>
+    public int Parallelism => segments;
+
+    /// <summary>Returns whether an error code asks the caller to slow down.</summary>
+    public static bool IsThrottling(string? code) => code is "ThrottlingException" or "LimitExceededException"
+        or "ProvisionedThroughputExceededException" or "RequestLimitExceeded";
+
+    /// <summary>Returns the text to append to the message of an error, which may be empty.</summary>
+    public static string RemedyFor(string? code) => code is "ExpiredTokenException" or "ExpiredToken"
+        ? " (Renew the credentials, and run the command again to continue.)"
+        : "";
+
     public async Task<IReadOnlyList<string>> Tables(CancellationToken cancel)
     {
         var (names, request) = (new List<string>(), new Sdk.ListTablesRequest());
@@ -75,7 +87,8 @@ internal sealed class DynamoDbSource(
                 var last = page.LastEvaluatedKey is { Count: > 0 } key ? SdkItems.ToJson(key) : null;
                 progress.Advance(segment, last);
                 if (last is not null) reads.Add(Read(segment, stop.Token), segment);
-                yield return Convert(table, page) with { Position = reads.Count > 0 ? progress.ToString() : null };
+                var next = reads.Count > 0 ? progress.ToString() : null;
+                yield return Convert(table, page.Items) with { Position = next };
             }
         }
         finally
@@ -83,6 +96,8 @@ internal sealed class DynamoDbSource(
             await stop.CancelAsync();
             await ((Task)Task.WhenAll(reads.Keys)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        await RequireSame(table, cancel);
 
         Task<Sdk.ScanResponse> Read(int segment, CancellationToken token)
         {
@@ -97,12 +112,53 @@ internal sealed class DynamoDbSource(
         }
     }
 
+    /// <summary>Returns the ARN of a table's latest stream, if it has had one, and whether it is enabled.</summary>
+    /// <exception cref="CommandFailure">The table has been deleted.</exception>
+    public async Task<(string? Arn, bool IsEnabled)> StreamOf(TableDefinition table, CancellationToken cancel)
+    {
+        var current = await RequireSame(table, cancel);
+        return (
+            current.LatestStreamArn, current is { StreamSpecification.StreamEnabled: true, LatestStreamArn: not null });
+    }
+
+    /// <summary>Reads at most 100 distinct keys consistently, and returns the items that exist.</summary>
+    public async Task<IReadOnlyList<Item>> Get(TableDefinition table, IEnumerable<Item> keys, CancellationToken cancel)
+    {
+        var found = new List<Dictionary<string, Sdk.AttributeValue>>();
+        var left = keys.Select(static key => SdkItems.ParseKey(TableItems.ToJson(key))).ToList();
+        while (left.Count > 0) left = await Send(Read, cancel);
+        await RequireSame(table, cancel);
+        var page = Convert(table, found);
+        return page.Errors is [var error, ..] ? throw new CommandFailure(ExitCode.Failure, error) : page.Items;
+
+        async Task<List<Dictionary<string, Sdk.AttributeValue>>> Read(CancellationToken token)
+        {
+            var request = new Sdk.BatchGetItemRequest
+            {
+                RequestItems = new() { [table.Name] = new() { Keys = left, ConsistentRead = true } },
+            };
+            var response = await client.BatchGetItemAsync(request, token);
+            found.AddRange(response.Responses?.GetValueOrDefault(table.Name) ?? []);
+            var unprocessed = response.UnprocessedKeys?.GetValueOrDefault(table.Name)?.Keys ?? [];
+            return unprocessed.Count < left.Count ? unprocessed
+                : throw new CommandFailure(ExitCode.Unavailable, $"{Name} throttles all reads.");
+        }
+    }
+
+    /// <summary>Describes a table, after reads that a new table of the same name would have served too.</summary>
+    /// <exception cref="CommandFailure">The table has been deleted.</exception>
+    private async Task<Sdk.TableDescription> RequireSame(TableDefinition table, CancellationToken cancel) =>
+        (await Send(token => IfExists(client.DescribeTableAsync(table.Name, token)), cancel))?.Table is { } current
+        && current.TableStatus != TableStatus.DELETING && SdkTables.IdOf(current) == table.Id
+            ? current
+            : throw new CommandFailure(ExitCode.Failure, "The table was deleted in the source. Its copy is kept.");
+
     public void Dispose() => client.Dispose();
 
-    private static ItemPage Convert(TableDefinition table, Sdk.ScanResponse page)
+    private static ItemPage Convert(TableDefinition table, List<Dictionary<string, Sdk.AttributeValue>>? page)
     {
         var (items, errors) = (new List<Item>(), new List<string>());
-        foreach (var attributes in page.Items ?? [])
+        foreach (var attributes in page ?? [])
         {
             try
             {
@@ -121,11 +177,7 @@ internal sealed class DynamoDbSource(
     private static int ExitCodeOf(Exception error) => error switch
     {
         AmazonServiceException { StatusCode: >= HttpStatusCode.InternalServerError } => ExitCode.Unavailable,
-        AmazonServiceException
-        {
-            ErrorCode: "ThrottlingException" or "ProvisionedThroughputExceededException" or "RequestLimitExceeded"
-            or "LimitExceededException",
-        } => ExitCode.Unavailable,
+        AmazonServiceException rejection when IsThrottling(rejection.ErrorCode) => ExitCode.Unavailable,
         AmazonServiceException { StatusCode: > 0 } => ExitCode.Failure,
         _ => ExitCode.Unreachable,
     };
@@ -237,7 +289,8 @@ internal sealed class DynamoDbSource(
             is AmazonServiceException or AmazonClientException or HttpRequestException or IOException
             or TimeoutException or OperationCanceledException)
         {
-            throw new CommandFailure(ExitCodeOf(error), $"{Name}: {TerminalText.Escape(error.Message)}");
+            var remedy = RemedyFor((error as AmazonServiceException)?.ErrorCode);
+            throw new CommandFailure(ExitCodeOf(error), $"{Name}: {TerminalText.Escape(error.Message)}{remedy}");
         }
     }
 }

@@ -15,6 +15,9 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
     private const string Conflict = "The target has a different item that this copy did not write, and keeps it. "
         + "To copy the source's item, delete it in the target.";
 
+    private const string DeleteConflict = "The source has deleted the item. The target has one that this copy did not "
+        + "write, and keeps it. Delete it in the target.";
+
     // The checkpoint drops an entry without versions.
     private static readonly Record NoVersion = ConsistentRow.RecordOf(Sibling(value: null));
 
@@ -25,7 +28,8 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
     public static Sibling Sibling(Value? value) => new(ConsistentRow.DotOf(1), 1, value);
 
     /// <summary>Writes the items that have changed in the source or are missing, and reads them back.</summary>
-    public async Task Copy(IReadOnlyList<Item> items, CancellationToken cancel)
+    /// <returns>The keys that were reported as not copied.</returns>
+    public async Task<List<Key>> Copy(IReadOnlyList<Item> items, CancellationToken cancel)
     {
         List<Key> keys = [.. items.Select(item => TableItems.KeyOf(table, item))];
         var changed = items.Zip(keys, run.Checkpoint.Find(keys))
@@ -44,28 +48,47 @@ internal sealed class ItemCopier(TableRun run, TableDefinition table, CopyTally 
 
         Keep(changed.Where(static entry => entry.Result != KeyResult.Failed), static entry => entry.Digest);
         foreach (var entry in changed) Report(entry, entry.Item!);
+        return Failed(changed);
     }
 
     /// <summary>Deletes copied items that the source no longer has, unless they have changed in the target.</summary>
-    public async Task Delete(IReadOnlyList<Key> keys, CancellationToken cancel)
+    /// <returns>The keys that were reported as not deleted.</returns>
+    public async Task<List<Key>> Delete(IReadOnlyList<Key> keys, CancellationToken cancel)
     {
         var entries = keys.Zip(run.Checkpoint.Find(keys), static (key, note) => new Entry(key, null, note.Tag))
             .ToList();
         await ReadTarget(entries, cancel);
-        if (entries.Find(static entry => entry.Target.IsError) is { } unread)
-            throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {unread.Target.Error}");
-
+        RequireRead(entries);
         var deletes = entries.FindAll(static entry => entry.IsTargetCopied);
+
+        // With only its digest, an item that the source puts back after an interruption here would count as copied.
+        run.Checkpoint.Keep(0, deletes.Select(static entry => (entry.Key, $"{entry.TargetDigest} absent", NoVersion)));
         await Write(deletes, cancel);
+
+        // The target's TTL, or an attempt that timed out, may have deleted the item first.
+        await ReadTarget(deletes.FindAll(static entry => entry.Error is not null), cancel);
+        RequireRead(deletes);
         foreach (var entry in deletes)
+            entry.Result = entry.Error is null || entry.TargetDigest is null ? KeyResult.Deleted : KeyResult.Failed;
+        foreach (var entry in entries)
         {
-            entry.Result = entry.Error is null ? KeyResult.Deleted : KeyResult.Failed;
-            Report(entry, StoredTables.ItemOf(entry.Target)!);
+            if (run.Options.Follows && entry is { Result: null, TargetDigest: not null }) entry.Fail(DeleteConflict);
+            if (entry.Result is not null) Report(entry, StoredTables.ItemOf(entry.Target) ?? Item.Empty);
         }
 
         run.Checkpoint.Keep(
-            pass, entries.Where(static entry => entry.Error is null)
+            pass, entries.Where(static entry => entry.Result != KeyResult.Failed)
                 .Select(static entry => (entry.Key, "", Record.Empty)));
+        return Failed(entries);
+    }
+
+    private static List<Key> Failed(List<Entry> entries) =>
+        [.. entries.Where(static entry => entry.Result == KeyResult.Failed).Select(static entry => entry.Key)];
+
+    private static void RequireRead(List<Entry> entries)
+    {
+        if (entries.Find(static entry => entry.Target.IsError) is { } unread)
+            throw new CommandFailure(ExitCode.Unavailable, $"The target cannot be read: {unread.Target.Error}");
     }
 
     private static void Confirm(Entry entry)

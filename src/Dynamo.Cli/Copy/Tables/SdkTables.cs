@@ -93,8 +93,8 @@ internal static class SdkTables
             yield return "its warm throughput";
     }
 
-    // Emulators may report no id.
-    private static string IdOf(Sdk.TableDescription table) => Guid.TryParse(table.TableId, out var id)
+    /// <summary>Returns a table's id, which is derived for an emulator that reports none.</summary>
+    public static string IdOf(Sdk.TableDescription table) => Guid.TryParse(table.TableId, out var id)
         ? id.ToString()
         : DefinitionCopier.DeriveId($"{table.TableArn} {table.CreationDateTime?.ToUniversalTime():O}");
 

@@ -43,22 +43,29 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         run.Report.End(tally);
     }
 
-    private async Task Copy(TableDefinition table, CancellationToken cancel)
+    private async Task Copy(TableDefinition table, CancellationToken cancel) =>
+        await CopyItems(table, await _definitions.Copy(_selection.InTarget(table), cancel), cancel);
+
+    /// <summary>Returns the name of the setting that holds the position of an interrupted scan.</summary>
+    public static string ScanNote(TableDefinition copy) => $"{DefinitionCopier.NotePrefix(copy)}scan";
+
+    /// <summary>Scans a table into its copy, and returns the result after reporting it.</summary>
+    public async Task<CopyTally> CopyItems(TableDefinition table, TableDefinition copy, CancellationToken cancel)
     {
-        var copy = await _definitions.Copy(_selection.InTarget(table), cancel);
         if (!run.Options.IsOwnBackup)
             foreach (var difference in CopiedHistory.Differences(table, copy))
                 run.Report.Warn($"{TableSelection.Subject(copy.Name)}: {difference}");
         var tally = Begin(table);
-        var note = $"{DefinitionCopier.NotePrefix(copy)}scan";
+        var note = ScanNote(copy);
         var pass = JsonSerializer.Deserialize<Pass?>(run.Checkpoint.GetSetting(note) ?? "null");
 
         // The last run must see every item, so it does not continue a scan that began while writes were allowed.
         // Neither does a run that looks for missing items.
-        if (pass is not null && pass.Deletes == run.Options.Deletes && run.Options.MissingKeys == MissingKeys.Unchecked)
+        if (pass is not null && pass.Deletes == run.Options.Deletes && pass.Follows == run.Options.Follows
+            && run.Options.MissingKeys == MissingKeys.Unchecked)
             run.Report.Print(
                 $"{TableSelection.Subject(copy.Name)}: continuing after {CopyReport.Count(pass.Items, "item")}.");
-        else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0);
+        else pass = new Pass(number, run.Options.Deletes, Position: null, Items: 0, run.Options.Follows);
 
         run.Checkpoint.Forget(note);
         Save(pass);
@@ -78,7 +85,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         // If the scan is incomplete, an item that it lacks has not necessarily been deleted.
         if (tally.IsComplete)
         {
-            if (run.Options.Deletes)
+            if (run.Options.Deletes || run.Options.Follows)
                 await InBatches(DefinitionCopier.Unseen(run.Checkpoint, copy, pass.Number), items.Delete, cancel);
             tally.Gone = run.Checkpoint.CountUnseen(DefinitionCopier.AnyKeyOf(copy), pass.Number);
         }
@@ -86,6 +93,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
         if ((await _target.Describe(copy.Name, cancel))?.Id != copy.Id)
             tally.Fail(DynamoError.Precondition("The table was deleted in the target during the copy."));
         run.Report.End(tally);
+        return tally;
 
         void Save(Pass progress)
         {
@@ -151,5 +159,6 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
     /// <param name="Deletes">Whether that run had <c>--deletes</c>.</param>
     /// <param name="Position">The position up to which every item has been copied.</param>
     /// <param name="Items">The number of those items.</param>
-    private sealed record Pass(long Number, bool Deletes, string? Position, long Items);
+    /// <param name="Follows">Whether that run had <c>--follow</c>.</param>
+    private sealed record Pass(long Number, bool Deletes, string? Position, long Items, bool Follows = false);
 }

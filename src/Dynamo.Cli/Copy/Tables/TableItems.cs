@@ -17,11 +17,15 @@ internal static class TableItems
         Convert.ToBase64String(SHA256.HashData(item.Bytes.Span).AsSpan(0, DigestBytes));
 
     /// <summary>Formats a table's name and an item's key for messages.</summary>
-    public static string Format(TableDefinition table, Item item)
+    public static string Format(TableDefinition table, Item item) =>
+        TerminalText.Escape($"{TableSelection.Subject(table.Name)} {ToJson(table.KeyAttributesOf(item))}");
+
+    /// <summary>Returns an item or a key as DynamoDB JSON.</summary>
+    public static string ToJson(Item item)
     {
         var json = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(json)) table.KeyAttributesOf(item).Write(writer);
-        return TerminalText.Escape($"{TableSelection.Subject(table.Name)} {Encoding.UTF8.GetString(json.WrittenSpan)}");
+        using (var writer = new Utf8JsonWriter(json)) item.Write(writer);
+        return Encoding.UTF8.GetString(json.WrittenSpan);
     }
 
     /// <summary>Returns an item's key in a table.</summary>
