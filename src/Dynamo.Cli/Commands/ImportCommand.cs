@@ -8,12 +8,17 @@ namespace Dynamo.Cli.Commands;
 
 internal static class ImportCommand
 {
-    private const string Summary = "Import items into a table from a DynamoDB export or from DynamoDB JSON files.";
+    private const string Summary = "Import items into tables from DynamoDB exports, JSON or CSV files.";
 
     private const string Details = """
-        The source is the directory of an export, or files with an item on each line, or with the output of
-        'aws dynamodb scan'. Files may be compressed with gzip. The table must exist, unless the directory is from
-        'dynamo export'. An export's checksums are verified before anything is written, and every item is read back.
+        Directories: full and incremental exports of DynamoDB, 'dynamo export', dynamodump and Data Pipeline.
+        Files: DynamoDB JSON, the output of 'aws dynamodb scan', batch-write-item requests, NoSQL Workbench models, CSV
+        and plain JSON. Files may be compressed with gzip. A missing table is created if the source has its schema.
+        An export's checksums are verified before anything is written, and every item is read back.
+
+        In CSV, the keys of the table and its indexes have their declared types. Other columns are strings, unless
+        --column-type or a header such as "price (N)" gives a type: S, N, B, BOOL, NULL, SS, NS, BS, L and M as the AWS
+        console writes them, or JSON for plain JSON.
 
         A bad item is reported with its file and line, and the others are imported. It is safe to interrupt with
         Ctrl-C: the next run writes only the items that are missing.
@@ -23,25 +28,47 @@ internal static class ImportCommand
           dynamo import --from items.jsonl more.jsonl.gz --table orders
           dynamo import --from scan.json --table orders --dry-run    check the file
           dynamo import --from ./orders --table orders --overwrite
+          dynamo import --from ./AWSDynamoDB                         a full export and the incremental ones after it
+          dynamo import --from results.csv --table orders --column-type price=N --column-type tags=L
+          dynamo import --from orders.json --table orders --format plain-json
 
         Exit codes:
           0  every item is in the table, or was skipped by --if-absent
-          1  some items or files were not imported; each is named
+          1  some items or files were not imported; each is named, up to --max-errors
           2  the options are invalid
           3  the cluster is unreachable; run it again
           4  the cluster is temporarily unavailable; run it again
         """;
 
+    private const int DefaultMaxErrors = 100;
+
     public static Command Create(Session session)
     {
         var from = new Option<string[]>("--from")
         {
-            Description = "The directory of an export, or one or more files.",
+            Description = "One or more directories or files.",
             HelpName = "PATH",
             Required = true,
             AllowMultipleArgumentsPerToken = true,
         };
-        var table = TableOptions.Name("--table", "The table to import into. Default: the name in the export.");
+        var table = TableOptions.Name(
+            "--table", "The table to import into, or one of several in the source. Default: those in the source.");
+        var format = new Option<string?>("--format")
+        {
+            Description = "The files' format: dynamodb-json, plain-json or csv. Default: DynamoDB JSON or CSV.",
+            HelpName = "FORMAT",
+        };
+        format.AcceptOnlyFromAmong(ImportOptions.DynamoDbJson, ImportOptions.PlainJson, ImportOptions.Csv);
+        var types = new Option<string[]>("--column-type")
+        {
+            Description = "The type of a CSV column. Repeatable.",
+            HelpName = "NAME=TYPE",
+        };
+        var maxErrors = new Option<int?>("--max-errors")
+        {
+            Description = $"Print at most this many errors of items, and count the rest. Default: {DefaultMaxErrors}.",
+            HelpName = "COUNT",
+        };
         var overwrite = new Option<bool>("--overwrite") { Description = "Replace the table's items that differ." };
         var ifAbsent = new Option<bool>("--if-absent")
         {
@@ -55,21 +82,23 @@ internal static class ImportCommand
         };
         var command = new DocumentedCommand("import", Summary, Details)
         {
-            from, table, overwrite, ifAbsent, dryRun, rate,
+            from, table, overwrite, ifAbsent, dryRun, rate, format, types, maxErrors,
         };
         command.Validators.Add(result =>
         {
             if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
+            if (result.GetValue(maxErrors) < 1) result.AddError("--max-errors must be 1 or more.");
             if (result.GetValue(overwrite) && result.GetValue(ifAbsent))
                 result.AddError("--overwrite cannot be combined with --if-absent.");
         });
         session.Bind(command, async (parse, node, cancel) =>
         {
-            var source = Open([.. parse.GetValue(from)!.Select(Files.Trim)]);
-            var name = parse.GetValue(table) ?? source.TableName;
-            if (name is null || !TableOptions.IsName(name))
-                throw new CommandFailure(ExitCode.Usage, "The files do not name a table. Specify it with --table.");
-
+            var existing = parse.GetValue(overwrite) ? ExistingItems.Replaced
+                : parse.GetValue(ifAbsent) ? ExistingItems.Kept
+                : ExistingItems.Reported;
+            var import = new ImportOptions(existing, parse.GetValue(format), ParseTypes(parse.GetValue(types) ?? []));
+            var sources = await ImportSources.Open(
+                [.. parse.GetValue(from)!.Select(Files.Trim)], parse.GetValue(table), import, cancel);
             var options = new CopyOptions { IsDryRun = parse.GetValue(dryRun), Rate = parse.GetValue(rate) };
             var report = new CopyReport(session.Terminal, session.WantsJson(parse), options.IsDryRun)
             {
@@ -78,40 +107,51 @@ internal static class ImportCommand
             };
             var target = await CopyTarget.Open(node, session.Access(parse), CopyCommand.Retry, cancel);
             using var notes = new CopyNotes(CopyNotes.Temporary);
-            var existing = parse.GetValue(overwrite) ? ExistingItems.Replaced
-                : parse.GetValue(ifAbsent) ? ExistingItems.Kept
-                : ExistingItems.Reported;
+            var run = new TableRun(target, notes, options, report);
+            var errors = new ImportErrors(report, parse.GetValue(maxErrors) ?? DefaultMaxErrors);
             try
             {
-                await new TableImport(new TableRun(target, notes, options, report), existing)
-                    .Run(name, source.Files, source.Definition, cancel);
+                foreach (var source in sources) await Import(source);
             }
             catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
             {
                 throw new CommandFailure(failure.ExitCode, $"{failure.Message} Run the import again to complete it.");
             }
+            finally
+            {
+                errors.Summarize();
+            }
 
             return report.IsSuccess ? ExitCode.Success : ExitCode.Failure;
+
+            async Task Import(ImportSource source)
+            {
+                try
+                {
+                    await new TableImport(run, errors, import).Run(source, cancel);
+                }
+                catch (CommandFailure failure) when (failure.ExitCode == ExitCode.Failure && sources.Count > 1)
+                {
+                    errors.Fail(TableSelection.Subject(source.Table!), failure.Message);
+                }
+            }
         });
         return command;
     }
 
-    private static ExportDirectory Open(string[] paths)
+    private static Dictionary<string, string> ParseTypes(string[] columns)
     {
-        if (Array.Find(paths, static path => !Path.Exists(path)) is { } missing)
+        var types = new Dictionary<string, string>();
+        foreach (var column in columns)
         {
-            throw new CommandFailure(ExitCode.Usage, missing.StartsWith("s3://", StringComparison.Ordinal)
-                ? $"S3 is not supported. Download the export first: aws s3 sync {missing} DIR"
-                : $"'{missing}' does not exist.");
+            var end = column.LastIndexOf('=');
+            var type = column[(end + 1)..].Trim().ToUpperInvariant();
+            if (end > 0 && CsvCells.Types.Contains(type) && types.TryAdd(column[..end].Trim(), type)) continue;
+            throw new CommandFailure(
+                ExitCode.Usage,
+                $"--column-type takes NAME=TYPE once per column, with one of {string.Join(", ", CsvCells.Types)}.");
         }
 
-        if (!Array.Exists(paths, IsExport))
-            return new ExportDirectory([.. paths.Select(static path => new ItemFile(path))], null, null);
-        return paths is [var only]
-            ? ExportDirectory.Open(Directory.Exists(only) ? only : Path.GetDirectoryName(Path.GetFullPath(only))!)
-            : throw new CommandFailure(ExitCode.Usage, "--from takes either the directory of one export, or files.");
-
-        static bool IsExport(string path) => Directory.Exists(path)
-            || Path.GetFileName(path) is ExportDirectory.SummaryName or ExportDirectory.FilesName;
+        return types;
     }
 }

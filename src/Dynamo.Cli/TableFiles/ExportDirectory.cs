@@ -3,10 +3,11 @@ using System.Text;
 using System.Text.Json;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
+using static Dynamo.Cli.TableFiles.ImportErrors;
 
 namespace Dynamo.Cli.TableFiles;
 
-/// <summary>A table's export in the layout of DynamoDB's full exports to S3.</summary>
+/// <summary>A table's export in the layout of DynamoDB's exports to S3.</summary>
 /// <remarks>
 /// <code>
 ///   manifest-summary.json   the format and the number of items; written last
@@ -14,6 +15,7 @@ namespace Dynamo.Cli.TableFiles;
 ///   data/*.json.gz          a line for each item: {"Item":{...}}
 ///   dynamo-table.json       the table's definition, which DynamoDB's own exports lack
 /// </code>
+/// An incremental export has changes instead of items, in a directory <c>data</c> beside its own.
 /// The manifests' own checksum files are not read: the counts and the data files' checksums expose any damage to them.
 /// </remarks>
 /// <param name="Files">The data files.</param>
@@ -24,38 +26,65 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     public const string SummaryName = "manifest-summary.json", FilesName = "manifest-files.json";
     public const string DefinitionName = "dynamo-table.json", DataName = "data", JsonFormat = "DYNAMODB_JSON";
 
-    // A download of a bucket has the export in PREFIX/AWSDynamoDB/ID.
-    private const int MaxDepth = 6;
-
     private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
     {
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
     };
 
-    /// <summary>Reads the manifests of the export in or below a directory.</summary>
-    /// <exception cref="CommandFailure">There is not exactly one export, or it cannot be imported.</exception>
+    /// <summary>The export's directory.</summary>
+    public string Location { get; private init; } = "";
+
+    /// <summary>The id of the exported table; null if the manifest lacks it.</summary>
+    public string? TableId { get; private init; }
+
+    /// <summary>The start of an incremental export's period; null for a full export.</summary>
+    public DateTimeOffset? From { get; private init; }
+
+    /// <summary>The time of the exported state; null if a full export's manifest lacks it.</summary>
+    public DateTimeOffset? Until { get; private init; }
+
+    /// <summary>Whether each change includes the item that it replaced.</summary>
+    public bool HasOldImages { get; private init; }
+
+    /// <summary>Reads the manifests of the export in a directory.</summary>
+    /// <exception cref="CommandFailure">It cannot be imported.</exception>
     public static ExportDirectory Open(string directory)
     {
-        directory = Locate(directory);
+        if (File.Exists(Path.Combine(directory, ExportWriter.MarkerName)))
+            throw Invalid(directory, "The export is unfinished. Run 'dynamo export' again.");
         var path = Path.Combine(directory, SummaryName);
         var summary = ReadManifest<Summary>(path) is [var only] ? only : throw Invalid(path, "It must be one object.");
-        if (summary.ExportType is not (null or "FULL_EXPORT")) throw Invalid(path, ItemFile.IncrementalError);
-        if (summary.OutputFormat == "ION") throw Invalid(path, ItemFile.IonError);
+        var isIncremental = summary.ExportType == "INCREMENTAL_EXPORT";
+        if (!isIncremental && summary.ExportType is not (null or "FULL_EXPORT"))
+            throw Invalid(path, "Its exportType must be FULL_EXPORT or INCREMENTAL_EXPORT.");
+        if (isIncremental && !(summary.ExportFromTime < summary.ExportToTime))
+            throw Invalid(path, "An incremental export needs an exportFromTime and a later exportToTime.");
+        if (summary.OutputFormat == "ION") throw Invalid(path, JsonItemReader.IonError);
         if (summary.OutputFormat != JsonFormat) throw Invalid(path, $"Its outputFormat must be {JsonFormat}.");
 
         // The keys are those of the S3 bucket, which a download may have left out in part.
+        var data = Path.Combine(directory, DataName);
+        if (isIncremental && !Directory.Exists(data)) data = Path.GetFullPath(Path.Combine(directory, "..", DataName));
         var files = ReadManifest<DataFile>(Path.Combine(directory, FilesName)).ConvertAll(file =>
-            new ItemFile(Path.Combine(directory, DataName, Path.GetFileName(file.DataFileS3Key)))
+            new ItemFile(Path.Combine(data, Path.GetFileName(file.DataFileS3Key)))
             {
                 ExpectedItems = file.ItemCount,
                 Checksum = file.Md5Checksum,
+                ChangesUntil = isIncremental ? summary.ExportToTime : null,
             });
         if (files.Sum(static file => file.ExpectedItems) is var listed && listed != summary.ItemCount)
             throw Invalid(path, $"Its itemCount is {summary.ItemCount}, but {FilesName} adds up to {listed}.");
         return new ExportDirectory(
             files, RequestReader.TableOfArn(summary.TableArn ?? ""),
-            ReadDefinition(Path.Combine(directory, DefinitionName)));
+            ReadDefinition(Path.Combine(directory, DefinitionName)))
+        {
+            Location = directory,
+            TableId = summary.TableId,
+            From = isIncremental ? summary.ExportFromTime : null,
+            Until = isIncremental ? summary.ExportToTime : summary.ExportTime,
+            HasOldImages = summary.OutputView == "NEW_AND_OLD_IMAGES",
+        };
     }
 
     /// <summary>Returns the Base64 MD5 of a stream.</summary>
@@ -74,25 +103,9 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
             : $"The file does not match its md5Checksum in {FilesName}. Download it again.";
     }
 
-    private static string Locate(string directory)
-    {
-        if (File.Exists(Path.Combine(directory, ExportWriter.MarkerName)))
-            throw Invalid(directory, "The export is unfinished. Run 'dynamo export' again.");
-        if (File.Exists(Path.Combine(directory, SummaryName))) return directory;
-        var below = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = MaxDepth };
-        return Directory.EnumerateFiles(directory, SummaryName, below).Select(Path.GetDirectoryName)
-            .Order(StringComparer.Ordinal).ToList() switch
-        {
-            [var only] => Locate(only!),
-            [] => throw Invalid(
-                directory,
-                $"It contains no {SummaryName}. Download the whole export, or name the data files themselves."),
-            var several => throw Invalid(
-                directory, $"It contains several exports. Name one: {string.Join(", ", several)}"),
-        };
-    }
-
-    private static List<T> ReadManifest<T>(string path)
+    /// <summary>Reads the JSON values in a small file.</summary>
+    /// <exception cref="CommandFailure">It is missing or invalid.</exception>
+    public static List<T> ReadManifest<T>(string path)
     {
         if (!File.Exists(path)) throw Invalid(path, "The file is missing. Download the whole export.");
         try
@@ -124,11 +137,10 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     private static byte[] ReadUtf8(string path) =>
         Encoding.UTF8.GetBytes(Commands.Files.Trim(Commands.Files.ReadText(new FileInfo(path))));
 
-    private static CommandFailure Invalid(string path, string reason) =>
-        new(ExitCode.Failure, TerminalText.Escape($"{path}: {reason}"));
-
     private sealed record Summary(
-        long ItemCount, string OutputFormat, string? ExportType = null, string? TableArn = null);
+        long ItemCount, string OutputFormat, string? ExportType = null, string? TableArn = null, string? TableId = null,
+        DateTimeOffset? ExportTime = null, DateTimeOffset? ExportFromTime = null, DateTimeOffset? ExportToTime = null,
+        string? OutputView = null);
 
     private sealed record DataFile(long ItemCount, string DataFileS3Key, string? Md5Checksum = null);
 }

@@ -1,7 +1,5 @@
 using System.Text;
-using System.Text.Json;
-using System.Text.Unicode;
-using Dynamo.Cli.Copy.Tables;
+using System.Text.RegularExpressions;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 
@@ -12,17 +10,24 @@ internal sealed record ItemLine(ItemFile File, long Line, Item? Item, string Err
 {
     /// <summary>The file and the line, for messages.</summary>
     public string Place => $"{TerminalText.Escape(File.Path)}:{Line}";
+
+    /// <summary>Whether the item is only a key, which is to be deleted.</summary>
+    public bool IsDelete { get; init; }
+
+    /// <summary>The time that orders an incremental export's change, in Unix microseconds; otherwise null.</summary>
+    public long? ChangedAt { get; init; }
+
+    /// <summary>The item that the change replaced; null if there was none, or the export omits it.</summary>
+    public Item? OldItem { get; init; }
+
+    /// <summary>Whether the error prevents the rest of the file from being read.</summary>
+    public bool EndsFile { get; init; }
 }
 
-/// <summary>A file of items in DynamoDB JSON: a data file of an export, JSON lines, or the output of a Scan.</summary>
+/// <summary>A file of items in any format. Of a file with several tables, it is the part for one.</summary>
 /// <param name="path">The path as the user gave it.</param>
-internal sealed class ItemFile(string path)
+internal sealed partial class ItemFile(string path)
 {
-    public const string IonError = "Amazon Ion is not supported. Export the table in the format DYNAMODB_JSON.";
-
-    public const string IncrementalError =
-        "Incremental exports are not supported. Import a full export, and then use 'dynamo copy' for later changes.";
-
     public string Path => path;
 
     /// <summary>The number of items that a manifest lists; null for a file without one.</summary>
@@ -31,99 +36,57 @@ internal sealed class ItemFile(string path)
     /// <summary>The Base64 MD5 that a manifest lists; null for none.</summary>
     public string? Checksum { get; init; }
 
-    /// <summary>Whether the last Scan that was read from the file stops before the end of its table.</summary>
-    public bool IsPartialScan { get; private set; }
+    /// <summary>The end of the period of the file's incremental export; null for other files.</summary>
+    public DateTimeOffset? ChangesUntil { get; init; }
+
+    /// <summary>The table to read from a <see cref="TableDocument"/>; null for other files.</summary>
+    public string? Table { get; init; }
+
+    /// <summary>The text of a pipe that has been opened already; otherwise null.</summary>
+    public TextFile? Opened { get; init; }
+
+    /// <summary>Whether the last page of a Scan was read from the file; null if no page was.</summary>
+    public bool? EndsScan { get; set; }
+
+    /// <summary>Passes each item or error of a file in DynamoDB JSON to a handler, in order.</summary>
+    public Task Read(Func<ItemLine, ValueTask> handle, CancellationToken cancel) => Read(null, handle, cancel);
 
     /// <summary>Passes each item or error to a handler, in order.</summary>
-    public async Task Read(Func<ItemLine, ValueTask> handle, CancellationToken cancel)
+    public async Task Read(ReadContext? context, Func<ItemLine, ValueTask> handle, CancellationToken cancel)
     {
         JsonSplitter? splitter = null;
+        var last = 0L;
         try
         {
-            await using var text = await TextFile.Open(path, cancel);
-            splitter = new JsonSplitter(text);
-            foreach (var part in splitter.Parts())
-                if (Parse(part) is { } line) await handle(line);
+            var file = Opened ?? await TextFile.Open(path, cancel);
+            await using var text = file.Text;
+            var format = context is null || ExpectedItems is not null ? ImportOptions.DynamoDbJson
+                : context.Options.Format ?? DetectFormat(file.Head);
+            var isPlain = format == ImportOptions.PlainJson;
+            var json = new JsonItemReader(this, isPlain ? context!.Table : null);
+            var lines = Table is not null ? TableDocument.Read(text).Items(Table, json, context)
+                : format == ImportOptions.Csv ? new CsvItemReader(this, context!).Read(file)
+                : (splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts().SelectMany(json.Read);
+            foreach (var line in lines)
+            {
+                last = line.Line;
+                await handle(line.Item?.Size > Item.MaxSize ? Failed(last, Item.TooLargeMessage) : line);
+            }
         }
-        catch (Exception error) when (error is InvalidDataException or DecoderFallbackException)
+        catch (Exception error) when (TextFile.Explain(error) is { } reason)
         {
-            var reason = error.Source == "System.IO.Compression"
-                ? "The gzip data is damaged or incomplete."
-                : error.Message;
-            await handle(new ItemLine(this, splitter?.Line ?? 1, null, $"{reason} The rest of the file was not read."));
+            var failed = Failed(splitter?.Line ?? last + 1, $"{reason} The rest of the file was not read.");
+            await handle(failed with { EndsFile = true });
         }
     }
 
-    // An item's only attribute could be named Item too, but its value would then be a string.
-    private static JsonElement Unwrap(JsonElement json) =>
-        json.GetPropertyCount() == 1 && json.TryGetProperty("Item", out var item)
-        && item.ValueKind == JsonValueKind.Object
-        && item.EnumerateObject().Any(static attribute => attribute.Value.ValueKind == JsonValueKind.Object)
-            ? item
-            : json;
+    /// <summary>Returns an error at a line.</summary>
+    public ItemLine Failed(long line, string error) => new(this, line, null, error);
 
-    private static string Explain(JsonElement json, ApiException error)
-    {
-        if (json.TryGetProperty("Keys", out _) && json.TryGetProperty("Metadata", out _)) return IncrementalError;
-        foreach (var attribute in json.EnumerateObject())
-        {
-            try
-            {
-                new ValueReader(int.MaxValue, "").Read(attribute.Value);
-            }
-            catch (ApiException invalid)
-            {
-                return attribute.Value.ValueKind == JsonValueKind.Object
-                    ? $"The attribute '{attribute.Name}' is invalid: {invalid.Message}"
-                    : $$"""The attribute '{{attribute.Name}}' has no type, as in DynamoDB JSON's {"S":"a"}.""";
-            }
-        }
+    // JSON lines may start with a bad line, and a CSV cell may have JSON on its lines, but with doubled quotes.
+    private static string DetectFormat(byte[] head) =>
+        NotCsv().IsMatch(Encoding.UTF8.GetString(head)) ? ImportOptions.DynamoDbJson : ImportOptions.Csv;
 
-        return error.Message;
-    }
-
-    private ItemLine? Parse(JsonPart part)
-    {
-        var bytes = part.Json.Span;
-        if (bytes.StartsWith("$ion"u8) || bytes.StartsWith("{Item:"u8)) return Failed(IonError);
-        if (bytes[0] != '{') return Failed("The line is not a JSON object.");
-        if (!Utf8.IsValid(bytes)) return Failed("The text is not valid UTF-8. Convert the file to that encoding.");
-        try
-        {
-            using var document = JsonDocument.Parse(part.Json, SdkItems.ParseOptions);
-            var root = document.RootElement;
-            if (part.Kind != JsonPartKind.ScanResponse) return ReadItem(Unwrap(root));
-            var next = JsonInput.Member(root, "LastEvaluatedKey") ?? JsonInput.Member(root, "NextToken");
-            IsPartialScan = next is not null;
-            return null;
-        }
-        catch (JsonException error)
-        {
-            var reason = error.Message.Split(" LineNumber:")[0];
-            var failed = Failed($"This is not valid JSON: {reason[..Math.Min(reason.Length, 200)]}");
-
-            // The error in a line that is cut short is found after its end.
-            var lines = bytes.TrimEnd("\r\n \t"u8).Count((byte)'\n');
-            return failed with { Line = part.Line + Math.Min(error.LineNumber ?? 0, lines) };
-        }
-        catch (InvalidOperationException)
-        {
-            return Failed("A string contains an unpaired surrogate.");
-        }
-
-        ItemLine ReadItem(JsonElement json)
-        {
-            try
-            {
-                var item = Item.Read(json);
-                return item.Size > Item.MaxSize ? Failed(Item.TooLargeMessage) : new ItemLine(this, part.Line, item);
-            }
-            catch (ApiException invalid)
-            {
-                return Failed(Explain(json, invalid));
-            }
-        }
-
-        ItemLine Failed(string error) => new(this, part.Line, null, TerminalText.Escape(error));
-    }
+    [GeneratedRegex("""\A[\s\uFEFF]*(\z|\{|\[\s*[{\[\]"]|\$ion)|[\r\n]\{\s*"[^"\r\n]+"\s*:|\x03\{""")]
+    private static partial Regex NotCsv();
 }

@@ -23,13 +23,18 @@ internal enum ExistingItems
 /// It keeps no checkpoint. A repeated import finds the items that are there by comparing them, so it writes only the
 /// others. Items with the same key are written in the order in which they were added.
 /// </remarks>
-internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTally tally, ExistingItems existing)
+internal sealed class ItemImporter(
+    TableRun run, ImportErrors errors, TableDefinition table, CopyTally tally, ExistingItems existing,
+    ChangeHistory history)
     : IAsyncDisposable
 {
     private const int BatchItems = 32, BatchBytes = 1 << 20, ConcurrentBatches = 8;
 
     private const string Conflict = "The table has a different item with this key, and keeps it. "
         + "Use --overwrite to replace such items, or --if-absent to skip them.";
+
+    private const string Diverged = "The table's item is not the one that this change replaced, and is kept. An export "
+        + "may be missing or out of order. Import all exports together, or use --overwrite.";
 
     private readonly StoredTables _tables = new(run.Target.Reader);
     private readonly TableWriter _writer = new(run.Target, table, run.Rate);
@@ -85,7 +90,7 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
 
     private async Task Import(List<Entry> batch, CancellationToken cancel)
     {
-        var (left, isRead) = (batch, _readsFirst);
+        var (left, isRead) = (batch, _readsFirst || batch.Exists(static entry => entry.Line.IsDelete));
         if (isRead) await ReadTarget(batch, cancel);
         else left = await Write(batch, cancel);
         _readsFirst = left.Exists(static entry => entry.Stored is not null);
@@ -96,13 +101,15 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
             if (entry.IsStored) tally.Count(KeyResult.Unchanged);
             else if (entry.Stored is null || existing == ExistingItems.Replaced) writes.Add(entry);
             else if (existing == ExistingItems.Kept) tally.Count(KeyResult.Superseded);
-            else Reject(entry, Conflict);
+            else if (!entry.Line.IsDelete && entry.Line.ChangedAt is null) Reject(entry, Conflict);
+            else if (history.MayReplace(entry.Stored)) writes.Add(entry);
+            else Reject(entry, Diverged);
         }
 
         foreach (var entry in await Write(writes, cancel))
         {
             // A write that timed out may have taken effect, so that its retry failed.
-            if (entry.IsStored) tally.Count(KeyResult.Copied);
+            if (entry.IsStored) tally.Count(entry.Success);
             else Reject(entry, entry.Error!);
         }
 
@@ -112,15 +119,15 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
     // Counts the items that were written, and returns the others with their state in the table.
     private async Task<List<Entry>> Write(List<Entry> entries, CancellationToken cancel)
     {
-        var errors = await _writer.Write(
-            entries.ConvertAll(static entry => new TableWrite(entry.Key, entry.Line.Item, entry.Version)), cancel);
+        var results = await _writer.Write(
+            entries.ConvertAll(static entry => new TableWrite(entry.Key, entry.Wanted, entry.Version)), cancel);
         await ReadTarget(entries, cancel);
-        foreach (var (entry, error) in entries.Zip(errors))
+        foreach (var (entry, error) in entries.Zip(results))
         {
             entry.Error = error;
 
             // Reads are linearizable, so any other state is the result of a later write or of expiry.
-            if (error is null) tally.Count(entry.IsStored ? KeyResult.Copied : KeyResult.Superseded);
+            if (error is null) tally.Count(entry.IsStored ? entry.Success : KeyResult.Superseded);
         }
 
         return entries.FindAll(static entry => entry.Error is not null);
@@ -144,7 +151,7 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
     private void Reject(Entry entry, string reason)
     {
         tally.Count(KeyResult.Failed);
-        run.Report.Fail(entry.Line.Place, reason);
+        errors.Reject(entry.Line, reason);
     }
 
     private sealed class Entry(ItemLine line, Key key)
@@ -162,6 +169,10 @@ internal sealed class ItemImporter(TableRun run, TableDefinition table, CopyTall
         /// <summary>The error of the latest write.</summary>
         public string? Error { get; set; }
 
-        public bool IsStored => line.Item!.Equals(Stored);
+        public Item? Wanted => line.IsDelete ? null : line.Item;
+
+        public KeyResult Success => line.IsDelete ? KeyResult.Deleted : KeyResult.Copied;
+
+        public bool IsStored => Equals(Wanted, Stored);
     }
 }

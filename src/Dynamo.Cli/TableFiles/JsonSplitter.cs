@@ -25,7 +25,9 @@ internal enum JsonPartKind
 /// The file may have one object per line, or objects and arrays that span lines. A JSON parser could not continue after
 /// a bad line. That is safe only between lines, so an error in the structure of a longer value ends the file.
 /// </remarks>
-internal sealed class JsonSplitter(Stream utf8)
+/// <param name="utf8">The file.</param>
+/// <param name="splitsScans">Whether an array named Items is a Scan's. In plain JSON, it can be an attribute.</param>
+internal sealed class JsonSplitter(Stream utf8, bool splitsScans)
 {
     // An item of 400 KB can take many times that when it is indented.
     private const int MaxPartBytes = 32 << 20, End = -1;
@@ -118,7 +120,8 @@ internal sealed class JsonSplitter(Stream utf8)
     }
 
     // An attribute that is named Items has an object as its value, never an array.
-    private static bool EndsWithItems(ReadOnlySpan<byte> json) => json.TrimEnd(" \t\r\n:"u8).EndsWith("\"Items\""u8);
+    private bool EndsWithItems(ReadOnlySpan<byte> json) =>
+        splitsScans && json.TrimEnd(" \t\r\n:"u8).EndsWith("\"Items\""u8);
 
     private static void Append(ArrayBufferWriter<byte> to, int next)
     {

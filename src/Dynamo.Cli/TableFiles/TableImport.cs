@@ -5,8 +5,8 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.TableFiles;
 
-/// <summary>One run of <c>dynamo import</c>: checks the files, finds or creates the table, and imports.</summary>
-internal sealed class TableImport(TableRun run, ExistingItems existing)
+/// <summary>The import into one table: checks the files, finds or creates the table, and imports.</summary>
+internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptions options)
 {
     // Files that start with this many errors are in another format, or belong to another table.
     private const int MaxLeadingErrors = 20;
@@ -15,37 +15,43 @@ internal sealed class TableImport(TableRun run, ExistingItems existing)
     private long _validItems;
 
     /// <summary>Imports files, and reports every item that it does not import.</summary>
-    /// <param name="name">The table.</param>
-    /// <param name="files">The files.</param>
-    /// <param name="definition">The definition with which to create a missing table; null if there is none.</param>
-    /// <param name="cancel">Cancels the import.</param>
     /// <exception cref="CommandFailure">The import cannot start or continue.</exception>
-    public async Task Run(
-        string name, IReadOnlyList<ItemFile> files, TableDefinition? definition, CancellationToken cancel)
+    public async Task Run(ImportSource source, CancellationToken cancel)
     {
+        var (name, files) = (source.Table!, source.Files);
         CheckFiles(files);
-        var table = await _tables.Describe(name, cancel) ?? await Create(name, definition, cancel);
+        var table = await _tables.Describe(name, cancel) ?? await Create(name, source.Define?.Invoke(name), cancel);
         TableSelection.RequireFilled(table);
+        foreach (var remark in source.Remarks) errors.Note(TableSelection.Subject(name), remark);
         var tally = new CopyTally(TableSelection.BucketOf(name));
         run.Report.Begin(tally);
-        await using (var importer = new ItemImporter(run, table, tally, existing))
+        var context = new ReadContext(table, options, errors.Note);
+        using var history = new ChangeHistory();
+        if (source.HasOldImages && !run.Options.IsDryRun) await history.ReadImages(files, cancel);
+        await using (var importer = new ItemImporter(run, errors, table, tally, options.Existing, history))
         {
-            foreach (var file in files) await Import(file, table, importer, tally, cancel);
+            foreach (var file in files) await Import(file, context, history, importer, tally, cancel);
             await importer.Flush(cancel);
         }
 
+        // The pages of a scan may be named in any order, and only its last has no key to continue after.
+        if (!files.Any(static file => file.EndsScan == true)
+            && files.LastOrDefault(static file => file.EndsScan == false) is { } partial)
+            errors.Note(partial.Path, "The scan in this file stops before the end of its table.");
+        foreach (var hint in context.Hints.Describe()) errors.Note(TableSelection.Subject(name), hint);
         if (!run.Options.IsDryRun && (await _tables.Describe(name, cancel))?.Id != table.Id)
             tally.Fail(DynamoError.Precondition("The table was deleted during the import."));
-        if (tally.Keys == 0 && files.Any(static file => file.ExpectedItems is null))
+        if (tally.Keys == 0 && source.Define is null && files.Any(static file => file.ExpectedItems is null))
             tally.Fail(DynamoError.Precondition("The files contain no items."));
         run.Report.End(tally);
     }
 
     private void CheckFiles(IReadOnlyList<ItemFile> files)
     {
+        var before = errors.Count;
         foreach (var file in files.Where(static file => file.ExpectedItems is not null))
-            if (ExportDirectory.Check(file) is { } error) run.Report.Fail(TerminalText.Escape(file.Path), error);
-        if (!run.Report.IsSuccess) throw new CommandFailure(ExitCode.Failure, "Nothing was imported.");
+            if (ExportDirectory.Check(file) is { } error) errors.Fail(file.Path, error);
+        if (errors.Count > before) throw new CommandFailure(ExitCode.Failure, "Nothing was imported.");
         if (files.Count(static file => file.Checksum is not null) is > 0 and var count)
             run.Report.Print($"Verified the checksums of {CopyReport.Count(count, "data file")}.");
     }
@@ -68,28 +74,31 @@ internal sealed class TableImport(TableRun run, ExistingItems existing)
     }
 
     private async Task Import(
-        ItemFile file, TableDefinition table, ItemImporter importer, CopyTally tally, CancellationToken cancel)
+        ItemFile file, ReadContext context, ChangeHistory history, ItemImporter importer, CopyTally tally,
+        CancellationToken cancel)
     {
-        var (path, before) = (TerminalText.Escape(file.Path), tally.Keys);
-        await file.Read(Import, cancel);
+        var (before, hasChanges) = (tally.Keys, false);
+        await file.Read(context, Import, cancel);
         if (tally.Keys - before is var count && file.ExpectedItems is { } expected && count != expected)
-            run.Report.Fail(path, $"It has {CopyReport.Count(count, "item")}, but its manifest lists {expected}.");
-        if (file.IsPartialScan)
-            run.Report.Warn($"{path}: The scan in this file stops before the end of its table.");
+            errors.Fail(file.Path, $"It has {CopyReport.Count(count, "item")}, but its manifest lists {expected}.");
+        if (hasChanges && file.ChangesUntil is null)
+            errors.Note(file.Path, "Gaps between changes cannot be detected. Name the exports' directory for that.");
 
         ValueTask Import(ItemLine line)
         {
             tally.Listed(1);
-            if (KeyOf(line, table, out var error) is not { } key)
+            if (KeyOf(line, context.Table, out var error) is not { } key)
             {
                 tally.Count(KeyResult.Failed);
-                run.Report.Fail(line.Place, error);
+                errors.Reject(line, error);
                 return _validItems > 0 || tally.Keys < MaxLeadingErrors ? default : throw new CommandFailure(
                     ExitCode.Failure, $"The first {MaxLeadingErrors} items are invalid. Nothing was imported.");
             }
 
             _validItems++;
-            if (!run.Options.IsDryRun) return importer.Add(line, key, cancel);
+            hasChanges |= line.ChangedAt is not null;
+            if (!history.IsLatest(key, line.ChangedAt)) tally.Count(KeyResult.Superseded);
+            else if (!run.Options.IsDryRun) return importer.Add(line, key, cancel);
             run.Report.Refresh();
             return default;
         }
@@ -105,7 +114,7 @@ internal sealed class TableImport(TableRun run, ExistingItems existing)
         }
         catch (ApiException invalid)
         {
-            error = TerminalText.Escape(invalid.Message);
+            error = invalid.Message;
             return null;
         }
     }

@@ -5,18 +5,34 @@ using System.Text;
 
 namespace Dynamo.Cli.TableFiles;
 
-/// <summary>Opens text files as UTF-8, by their contents rather than their names. They may be pipes.</summary>
-internal static class TextFile
+/// <summary>An open text file as UTF-8, decoded by its contents rather than its name. It may be a pipe.</summary>
+/// <param name="Text">The whole text.</param>
+/// <param name="Head">The start of the text, by which its format is detected.</param>
+/// <param name="IsPipe">Whether the file cannot be opened a second time.</param>
+internal sealed record TextFile(Stream Text, byte[] Head, bool IsPipe)
 {
     private const int BufferBytes = 64 << 10, SignatureBytes = 4;
 
     /// <summary>Opens a file in UTF-8 or UTF-16, which may be compressed with gzip.</summary>
     /// <exception cref="InvalidDataException">Its compression is unsupported or damaged.</exception>
-    public static async Task<Stream> Open(string path, CancellationToken cancel)
+    public static async Task<TextFile> Open(string path, CancellationToken cancel)
     {
-        var (head, stream) = await Peek(File.OpenRead(path), cancel);
+        var file = File.OpenRead(path);
+        var isPipe = !file.CanSeek;
+        var (head, text) = await Peek(await Decode(file, cancel), BufferBytes, cancel);
+        return new TextFile(text, head, isPipe);
+    }
+
+    /// <summary>Returns the message for an error in a file's encoding or structure; null for other errors.</summary>
+    public static string? Explain(Exception error) => error is not (InvalidDataException or DecoderFallbackException)
+        ? null
+        : error.Source == "System.IO.Compression" ? "The gzip data is damaged or incomplete." : error.Message;
+
+    private static async Task<Stream> Decode(Stream file, CancellationToken cancel)
+    {
+        var (head, stream) = await Peek(file, SignatureBytes, cancel);
         if (head is [0x1F, 0x8B, ..])
-            (head, stream) = await Peek(new GZipStream(stream, CompressionMode.Decompress), cancel);
+            (head, stream) = await Peek(new GZipStream(stream, CompressionMode.Decompress), SignatureBytes, cancel);
         switch (head)
         {
             // Windows PowerShell redirects output as UTF-16.
@@ -26,7 +42,9 @@ internal static class TextFile
                 return FromUtf16(stream, isBigEndian: true);
             case [0x28, 0xB5, 0x2F, 0xFD] or [(byte)'P', (byte)'K', 3, 4]:
                 await stream.DisposeAsync();
-                throw new InvalidDataException($"It is a {(head[0] == 'P' ? "zip" : "zstd")} file. Unpack it first.");
+                throw new InvalidDataException(head[0] == 'P'
+                    ? "It is a zip file. Unpack it first, or save a spreadsheet as CSV."
+                    : "It is a zstd file. Unpack it first.");
             default:
                 return stream;
         }
@@ -36,13 +54,13 @@ internal static class TextFile
         stream, new UnicodeEncoding(isBigEndian, byteOrderMark: false, throwOnInvalidBytes: true), Encoding.UTF8);
 
     // Returns the first bytes, and a stream that still starts with them.
-    private static async Task<(byte[] Head, Stream Stream)> Peek(Stream stream, CancellationToken cancel)
+    private static async Task<(byte[] Head, Stream Stream)> Peek(Stream stream, int bytes, CancellationToken cancel)
     {
         var reader = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes));
         try
         {
-            var buffer = (await reader.ReadAtLeastAsync(SignatureBytes, cancel)).Buffer;
-            var head = buffer.Slice(0, Math.Min(SignatureBytes, buffer.Length)).ToArray();
+            var buffer = (await reader.ReadAtLeastAsync(bytes, cancel)).Buffer;
+            var head = buffer.Slice(0, Math.Min(bytes, buffer.Length)).ToArray();
             reader.AdvanceTo(buffer.Start);
             return (head, reader.AsStream());
         }

@@ -74,7 +74,7 @@ public sealed class ImportExportTests : TableCopyFixture
 
         await File.WriteAllTextAsync(file, "\n");
         Assert.Contains("contain no items", Exits(1, await ImportFiles(cluster, file)).Error);
-        await File.WriteAllLinesAsync(file, Enumerable.Repeat("pk,sk", 1000));
+        await File.WriteAllLinesAsync(file, Enumerable.Repeat("{}", 1000));
         Assert.EndsWith(
             "20 items are invalid. Nothing was imported.\n", Exits(1, await ImportFiles(cluster, file)).Error);
         await File.WriteAllTextAsync(file, """{"Items":[{"pk":{"B":"AQ=="},"sk":{"N":"1"}}],"NextToken":"x"}""");
@@ -82,7 +82,7 @@ public sealed class ImportExportTests : TableCopyFixture
     }
 
     [Fact]
-    public async Task A_download_from_S3_is_imported_only_if_it_is_a_complete_full_export_in_JSON()
+    public async Task A_download_from_S3_is_imported_only_if_it_is_a_complete_export_in_JSON()
     {
         var cluster = await StartWithTables("shop");
         const string Prefix = "nightly/AWSDynamoDB/01693685827463-2d8752fd";
@@ -103,7 +103,7 @@ public sealed class ImportExportTests : TableCopyFixture
         WriteManifests(format: "ION");
         Assert.Contains("Amazon Ion is not supported", await Error());
         WriteManifests(type: "INCREMENTAL_EXPORT");
-        Assert.Contains("Incremental exports are not supported", await Error());
+        Assert.Contains("needs an exportFromTime", await Error());
         WriteManifests(total: 3);
         Assert.Contains("adds up to 2", await Error());
         Assert.Equal("1=open 2=open 3=open", await States(cluster));

@@ -44,7 +44,7 @@ public sealed class ItemFileTests : IDisposable
     [InlineData("{'Item':{'id':{'S':'x'},'n':{'N':'1,5'}}}", "'n' is invalid")]
     [InlineData("{'id':{'S':'\\ud800'}}", "unpaired surrogate")]
     [InlineData("$ion_1_0 {Item:{id:'x'}}", "Amazon Ion")]
-    [InlineData($"{{'Metadata':{{'WriteTimestampMicros':{{'N':'1'}}}},'Keys':{A},'NewImage':{A}}}", "Incremental")]
+    [InlineData($"{{'Metadata':{{'WriteTimestampMicros':{{'N':'1'}}}},'NewImage':{A}}}", "must have Keys")]
     public async Task A_bad_line_is_reported_with_its_number_and_the_next_is_read(string line, string error)
     {
         var lines = await Read(Encoding.UTF8.GetBytes($"{A}\n{line}\n{A}\n".Replace('\'', '"')));

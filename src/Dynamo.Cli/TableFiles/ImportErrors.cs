@@ -1,0 +1,56 @@
+using Dynamo.Cli.Copy;
+using Dynamo.Core;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>Reports an import's errors and warnings, with limits on their number and length. Thread-safe.</summary>
+/// <param name="report">The output.</param>
+/// <param name="limit">The number of messages of each kind, so that bad items do not hide an unread file.</param>
+internal sealed class ImportErrors(CopyReport report, int limit)
+{
+    private const int MaxMessageLength = 800, MaxQuoteLength = 60;
+
+    private long _items, _files, _notes;
+
+    /// <summary>The number of errors, including those that were not printed.</summary>
+    public long Count => _items + _files;
+
+    /// <summary>Returns the error for a source that cannot be imported at all.</summary>
+    public static CommandFailure Invalid(string path, string reason) =>
+        new(ExitCode.Failure, $"{Line(path)}: {Line(reason)}");
+
+    /// <summary>Quotes a name or a value from a file, without its middle if it is long.</summary>
+    public static string Quote(string text) => $"'{Shorten(text, MaxQuoteLength)}'";
+
+    /// <summary>Reports a line that was not imported.</summary>
+    public void Reject(ItemLine line, string reason)
+    {
+        if (Interlocked.Increment(ref line.EndsFile ? ref _files : ref _items) <= limit)
+            report.Fail(line.Place, Line(reason));
+    }
+
+    /// <summary>Reports an error of a whole file or table.</summary>
+    public void Fail(string subject, string reason)
+    {
+        if (Interlocked.Increment(ref _files) <= limit) report.Fail(Line(subject), Line(reason));
+    }
+
+    /// <summary>Prints a warning.</summary>
+    public void Note(string subject, string text)
+    {
+        if (Interlocked.Increment(ref _notes) <= limit) report.Warn($"{Line(subject)}: {Line(text)}");
+    }
+
+    /// <summary>Prints the number of messages that were left out.</summary>
+    public void Summarize()
+    {
+        var hidden = Math.Max(0, _items - limit) + Math.Max(0, _files - limit) + Math.Max(0, _notes - limit);
+        if (hidden > 0) report.Warn($"{CopyReport.Count(hidden, "more message")} not shown. Raise --max-errors.");
+    }
+
+    private static string Line(string text) => TerminalText.Escape(Shorten(text, MaxMessageLength));
+
+    // The end of a message has its cause or remedy.
+    private static string Shorten(string text, int length) =>
+        text.Length <= length ? text : $"{text[..(length / 2)]}...{text[^(length / 2)..]}";
+}

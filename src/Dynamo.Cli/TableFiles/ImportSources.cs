@@ -1,0 +1,194 @@
+using System.Globalization;
+using System.Text.Json;
+using Dynamo.Cli.Commands;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+using static Dynamo.Cli.TableFiles.ImportErrors;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>The files for one table.</summary>
+/// <param name="Table">The table's name; null if the files lack it.</param>
+/// <param name="Files">The files, in the order in which to read them.</param>
+internal sealed record ImportSource(string? Table, IReadOnlyList<ItemFile> Files)
+{
+    /// <summary>Returns the definition of a missing table with a given name; null if there is no schema.</summary>
+    public Func<string, TableDefinition>? Define { get; init; }
+
+    /// <summary>Whether there are incremental exports, all of which include the items that were replaced.</summary>
+    public bool HasOldImages { get; init; }
+
+    /// <summary>Warnings about the source.</summary>
+    public IReadOnlyList<string> Remarks { get; init; } = [];
+}
+
+/// <summary>Finds the tables and files in the paths that <c>--from</c> names.</summary>
+internal sealed class ImportSources
+{
+    private const string DumpSchema = "schema.json", PipelineManifest = "manifest";
+
+    // A download of a bucket has an export in PREFIX/AWSDynamoDB/ID.
+    private const int MaxDepth = 6, MaxListedTables = 10;
+
+    private readonly List<ExportDirectory> _exports = [];
+    private readonly List<ImportSource> _others = [];
+
+    /// <summary>Returns a source for each table to import into.</summary>
+    /// <param name="paths">The files and directories.</param>
+    /// <param name="table">The name for the only table, or the one to select from several; null for all.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="cancel">Cancels the reading.</param>
+    /// <exception cref="CommandFailure">A path cannot be imported.</exception>
+    public static async Task<List<ImportSource>> Open(
+        string[] paths, string? table, ImportOptions options, CancellationToken cancel)
+    {
+        if (Array.Find(paths, static path => !Path.Exists(path)) is { } missing)
+        {
+            throw Usage(missing.StartsWith("s3://", StringComparison.Ordinal)
+                ? $"S3 is not supported. Download the export first: aws s3 sync {missing} DIR"
+                : $"'{missing}' does not exist.");
+        }
+
+        var sources = new ImportSources();
+        foreach (var path in paths)
+        {
+            if (Directory.Exists(path)) sources.AddAll(path);
+            else if (Path.GetFileName(path) is ExportDirectory.SummaryName or ExportDirectory.FilesName)
+                sources.AddAll(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            else await sources.AddFile(path, options.Format, cancel);
+        }
+
+        return sources.ByTable(table);
+    }
+
+    private static CommandFailure Usage(string message) => new(ExitCode.Usage, TerminalText.Escape(message));
+
+    private static ImportSource OpenDump(string directory)
+    {
+        var (path, data) = (Path.Combine(directory, DumpSchema), Path.Combine(directory, ExportDirectory.DataName));
+        if (ExportDirectory.ReadManifest<Dump>(path) is not [var dump]) throw Invalid(path, "It must be one object.");
+        var schema = ExportDirectory.ReadManifest<JsonElement>(path)[0];
+
+        // The default options skip hidden files. A dump of only the schema has no data.
+        var files = Directory.Exists(data) ? Directory.GetFiles(data, "*", new EnumerationOptions()) : [];
+        var pages = files.Select(PageOf).Where(static page => page > 0).ToHashSet();
+        if (Enumerable.Range(1, pages.Count).Except(pages).FirstOrDefault() is > 0 and var gap)
+            throw Invalid(data, $"The page {gap:D4}.json is missing.");
+        return new ImportSource(dump.Table.TableName, [.. files.OrderBy(PageOf).Select(static it => new ItemFile(it))])
+        {
+            Define = name => FileSchema.Read(path, schema, name),
+            Remarks = files.Length == 0 ? ["The dump has only a schema, and no data files."] : [],
+        };
+
+        static int PageOf(string file) =>
+            int.TryParse(Path.GetFileName(file).Split('.')[0], CultureInfo.InvariantCulture, out var page) ? page : 0;
+    }
+
+    private static ImportSource OpenPipeline(string directory)
+    {
+        var files = ExportDirectory.ReadManifest<Pipeline>(Path.Combine(directory, PipelineManifest))
+            .SelectMany(static manifest => manifest.Entries)
+            .Select(entry => new ItemFile(Path.Combine(directory, Path.GetFileName(entry?.Url ?? "")))).ToList();
+        return files.Find(static file => !File.Exists(file.Path)) is { } missing
+            ? throw Invalid(missing.Path, "The file is missing, although the manifest lists it. Download it again.")
+            : new ImportSource(null, files);
+    }
+
+    // Returns the topmost directories that have one of some files.
+    private static IEnumerable<string> Find(string directory, int depth, params string[] names) =>
+        Array.Exists(names, name => File.Exists(Path.Combine(directory, name))) ? [directory]
+        : depth == 0 ? []
+        : Directory.EnumerateDirectories(directory, "*", new EnumerationOptions()).Order(StringComparer.Ordinal)
+            .SelectMany(below => Find(below, depth - 1, names));
+
+    private void AddAll(string directory)
+    {
+        if (Find(directory, MaxDepth, ExportDirectory.SummaryName, ExportWriter.MarkerName).ToList() is
+            [_, ..] exports)
+        {
+            _exports.AddRange(exports.Select(ExportDirectory.Open));
+            return;
+        }
+
+        var dumps = Find(directory, MaxDepth, DumpSchema).Select(OpenDump).ToList();
+        if (dumps.Count == 0) dumps.AddRange(Find(directory, MaxDepth, PipelineManifest).Select(OpenPipeline));
+        if (dumps.DistinctBy(static dump => dump.Table).Count() < dumps.Count)
+            throw Invalid(directory, "It contains several exports. Name the directory of one.");
+        _others.AddRange(dumps.Count > 0 ? dumps : throw Invalid(
+            directory,
+            $"It contains no {ExportDirectory.SummaryName}, {DumpSchema} or {PipelineManifest}. "
+            + "Download the whole export, or name the data files themselves."));
+    }
+
+    private async Task AddFile(string path, string? format, CancellationToken cancel)
+    {
+        TextFile? file = null;
+        try
+        {
+            file = await TextFile.Open(path, cancel);
+            if (format != ImportOptions.Csv && TableDocument.Matches(file.Head, format == ImportOptions.PlainJson))
+                AddDocument(path, file);
+            else _others.Add(new ImportSource(null, [new ItemFile(path) { Opened = file.IsPipe ? file : null }]));
+        }
+        catch (Exception error) when (TextFile.Explain(error) is { } reason)
+        {
+            throw Invalid(path, $"{reason} Nothing was imported.");
+        }
+        finally
+        {
+            if (file is { IsPipe: false }) await file.Text.DisposeAsync();
+        }
+    }
+
+    private void AddDocument(string path, TextFile file)
+    {
+        using var text = file.Text;
+        var document = TableDocument.Read(text);
+        if (!document.Tables.Any()) throw Invalid(path, "The model has no tables.");
+        foreach (var (table, model) in document.Tables)
+        {
+            var opened = file.IsPipe ? file with { Text = new MemoryStream(document.Bytes) } : null;
+            _others.Add(new ImportSource(table, [new ItemFile(path) { Table = table, Opened = opened }])
+            {
+                Define = model is { } schema ? name => FileSchema.Read(path, schema, name) : null,
+            });
+        }
+    }
+
+    private List<ImportSource> ByTable(string? table)
+    {
+        var names = _exports.Select(static export => export.TableName)
+            .Concat(_others.Select(static source => source.Table)).OfType<string>().Distinct().ToList();
+        if (table is not null && names.Count > 1)
+        {
+            var listed = string.Join(", ", names.Take(MaxListedTables).Select(Quote));
+            if (!names.Contains(table)) throw Usage($"--table must select one of the source's tables: {listed}.");
+            _exports.RemoveAll(export => (export.TableName ?? table) != table);
+            _others.RemoveAll(source => (source.Table ?? table) != table);
+        }
+
+        var chains = _exports.GroupBy(static export => export.TableName)
+            .Select(static exports => ExportChain.Join([.. exports]));
+        return [.. chains.Concat(_others).GroupBy(source => table ?? source.Table).Select(Merge)];
+    }
+
+    private static ImportSource Merge(IGrouping<string?, ImportSource> parts)
+    {
+        if (parts.Key is not { } name) throw Usage("The files do not name a table. Specify it with --table.");
+        if (!TableOptions.IsName(name)) throw Usage($"{Quote(name)} is not a valid table name. Use --table.");
+        return new ImportSource(name, [.. parts.SelectMany(static part => part.Files)])
+        {
+            Define = parts.FirstOrDefault(static part => part.Define is not null)?.Define,
+            HasOldImages = parts.Any(static part => part.HasOldImages),
+            Remarks = [.. parts.SelectMany(static part => part.Remarks)],
+        };
+    }
+
+    private sealed record Dump(DumpedTable Table);
+
+    private sealed record DumpedTable(string TableName);
+
+    private sealed record Pipeline(List<PipelineEntry?> Entries);
+
+    private sealed record PipelineEntry(string Url);
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Unicode;
+using Dynamo.Cli.Copy.Tables;
+using Dynamo.DynamoDb;
+
+namespace Dynamo.Cli.TableFiles;
+
+/// <summary>Reads JSON objects as items, changes of an incremental export, or write requests.</summary>
+/// <param name="file">The file.</param>
+/// <param name="plainTable">The table if the file is plain JSON; null if it is DynamoDB JSON.</param>
+internal sealed class JsonItemReader(ItemFile file, TableDefinition? plainTable)
+{
+    public const string IonError = "Amazon Ion is not supported. Export the table in the format DYNAMODB_JSON.";
+    public const string EncodingError = "The text is not valid UTF-8. Convert the file to that encoding.";
+    public const string SurrogateError = "A string contains an unpaired surrogate.";
+
+    /// <summary>Returns the message for a syntax error, without its position.</summary>
+    public static string Explain(JsonException error)
+    {
+        var reason = error.Message.Split(" LineNumber:")[0];
+        return $"This is not valid JSON: {reason[..Math.Min(reason.Length, 200)]}";
+    }
+
+    /// <summary>Returns the items or errors in a part of the file.</summary>
+    public IEnumerable<ItemLine> Read(JsonPart part)
+    {
+        var bytes = part.Json.Span;
+        if (bytes.StartsWith("$ion"u8) || bytes.StartsWith("{Item:"u8)) return Failed(IonError);
+        if (bytes[0] != '{')
+        {
+            return Failed(bytes.Contains((byte)3)
+                ? "Data Pipeline's early format with control characters is not supported. Export the table again."
+                : "The line is not a JSON object.");
+        }
+
+        if (!Utf8.IsValid(bytes)) return Failed(EncodingError);
+        try
+        {
+            using var document = JsonDocument.Parse(part.Json, SdkItems.ParseOptions);
+            var root = document.RootElement;
+            if (part.Kind != JsonPartKind.ScanResponse && !IsPlainScan(root)) return [Read(part.Line, root)];
+            var next = Member(root, "LastEvaluatedKey") ?? Member(root, "NextToken");
+            file.EndsScan = file.EndsScan == true || next is null;
+            if (plainTable is null) return [];
+            return [.. root.GetProperty("Items").EnumerateArray().Select(item => Read(part.Line, item))];
+        }
+        catch (JsonException error)
+        {
+            // The error in a line that is cut short is found after its end.
+            var lines = bytes.TrimEnd("\r\n \t"u8).Count((byte)'\n');
+            return [file.Failed(part.Line + Math.Min(error.LineNumber ?? 0, lines), Explain(error))];
+        }
+        catch (InvalidOperationException)
+        {
+            return Failed(SurrogateError);
+        }
+
+        ItemLine[] Failed(string error) => [file.Failed(part.Line, error)];
+    }
+
+    /// <summary>Returns the item, change or write request in a JSON value, or the error.</summary>
+    public ItemLine Read(long line, JsonElement json, bool repairsModel = false)
+    {
+        try
+        {
+            if (json.ValueKind != JsonValueKind.Object) return file.Failed(line, "The item is not a JSON object.");
+            if (repairsModel) return Put(JsonDialects.FromModelItem(json));
+            if (HasPlainKey(json)) return Put(json);
+            if (Member(Member(json, "PutRequest"), "Item") is { } item) return Put(item);
+            if (Member(Member(json, "DeleteRequest"), "Key") is { } key) return Put(key) with { IsDelete = true };
+            var time = Member(Member(json, "Metadata"), "WriteTimestampMicros");
+            return time is null && file.ChangesUntil is null ? Put(Unwrap(json)) : ReadChange(line, json, time);
+        }
+        catch (ApiException invalid)
+        {
+            return file.Failed(line, invalid.Message);
+        }
+        catch (InvalidOperationException)
+        {
+            return file.Failed(line, SurrogateError);
+        }
+
+        ItemLine Put(JsonElement attributes) => new(file, line, ReadItem(attributes));
+    }
+
+    private static JsonElement? Member(JsonElement? json, string name) =>
+        json is { ValueKind: JsonValueKind.Object } parent ? JsonInput.Member(parent, name) : null;
+
+    private static string Explain(JsonElement json, ApiException error)
+    {
+        foreach (var attribute in JsonInput.Members(json))
+        {
+            try
+            {
+                new ValueReader(int.MaxValue, "").Read(attribute.Value);
+            }
+            catch (ApiException invalid)
+            {
+                var name = ImportErrors.Quote(attribute.Name);
+                return JsonDialects.HasType(attribute.Value)
+                    ? $"The attribute {name} is invalid: {invalid.Message}"
+                    : $$"""The attribute {{name}} has no type, as in DynamoDB JSON's {"S":"a"}. """
+                        + $"For plain JSON, use --format {ImportOptions.PlainJson}.";
+            }
+        }
+
+        return error.Message;
+    }
+
+    // An item's only attribute could be named Item too, but its value would then be a string.
+    private JsonElement Unwrap(JsonElement json) =>
+        json.GetPropertyCount() == 1 && Member(json, "Item") is { ValueKind: JsonValueKind.Object } item
+        && (HasPlainKey(item)
+            || item.EnumerateObject().Any(static attribute => attribute.Value.ValueKind == JsonValueKind.Object))
+            ? item
+            : json;
+
+    // Without types, only its key tells an item from a wrapper.
+    private bool HasPlainKey(JsonElement json) =>
+        plainTable is not null && json.TryGetProperty(plainTable.PartitionKey.Name, out _);
+
+    private bool IsPlainScan(JsonElement json) =>
+        plainTable is not null && !HasPlainKey(json) && Member(json, "Items") is { ValueKind: JsonValueKind.Array };
+
+    private ItemLine ReadChange(long line, JsonElement json, JsonElement? time)
+    {
+        var changedAt = file.ChangesUntil is { } until ? until.ToUnixTimeMilliseconds() * 1000
+            : long.TryParse((Member(time, "N") ?? time).ToString(), CultureInfo.InvariantCulture, out var at) ? at
+            : throw ApiException.Validation("WriteTimestampMicros is not an integer.");
+        var keys = Member(json, "Keys") ?? Member(json, "Key")
+            ?? throw ApiException.Validation("A change of an incremental export must have Keys.");
+        var image = Member(json, "NewImage");
+        return new ItemLine(file, line, ReadItem(image ?? keys))
+        {
+            IsDelete = image is null,
+            ChangedAt = changedAt,
+            OldItem = Member(json, "OldImage") is { } old ? ReadItem(old) : null,
+        };
+    }
+
+    private Item ReadItem(JsonElement json)
+    {
+        json = plainTable is null ? JsonDialects.FromPipelineItem(json) : JsonDialects.FromPlainItem(json);
+        try
+        {
+            return Item.Read(json);
+        }
+        catch (ApiException invalid)
+        {
+            throw ApiException.Validation(Explain(json, invalid));
+        }
+    }
+}

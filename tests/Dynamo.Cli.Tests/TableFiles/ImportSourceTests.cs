@@ -1,0 +1,170 @@
+using Dynamo.Cli.Tests.Copy;
+using Dynamo.Embedded;
+
+namespace Dynamo.Cli.Tests.TableFiles;
+
+/// <summary>Imports of the files and directories of other tools. In the samples, ' stands for ".</summary>
+[Trait("Speed", "Slow")]
+public sealed class ImportSourceTests : TableCopyFixture
+{
+    private const string Schema = """
+        {'Table':{'TableName':'orders','KeySchema':[{'AttributeName':'sk','KeyType':'HASH'}],
+         'AttributeDefinitions':[
+           {'AttributeName':'sk','AttributeType':'N'},{'AttributeName':'state','AttributeType':'S'}],
+         'ProvisionedThroughput':{'ReadCapacityUnits':0,'WriteCapacityUnits':0},'CreationDateTime':'2024-05-01 10:00',
+         'GlobalSecondaryIndexes':[{'IndexName':'by-state','KeySchema':[{'AttributeName':'state','KeyType':'HASH'}],
+           'Projection':{'ProjectionType':'ALL'},'ProvisionedThroughput':{'ReadCapacityUnits':0}}]}}
+        """;
+
+    private EmbeddedCluster _cluster = null!;
+
+    public override async Task InitializeAsync() => _cluster = await StartWithTables("shop");
+
+    [Fact]
+    public async Task A_Workbench_model_creates_its_tables_and_a_batch_file_changes_them()
+    {
+        const string Keys = "'KeyAttributes':{'PartitionKey':{'AttributeName':'sk','AttributeType':'N'}}";
+        var model = Save("model.json", $$"""
+            {'ModelName':'m','DataModel':[
+             {'TableFacets':[{'TableData':[{{Row(2, "facet")}}]}],'TableData':[{{Row(1, "own")}}],'TableName':'orders',
+              {{Keys}},'GlobalSecondaryIndexes':[{'IndexName':'by-state','Projection':{'ProjectionType':'ALL'},
+               'KeyAttributes':{'PartitionKey':{'AttributeName':'state','AttributeType':'S'} } }]},
+             {'TableName':'empty',{{Keys}} }]}
+            """);
+        Assert.Contains("'orders', 'empty'", Exits(2, await Run(model, "--table", "other")).Error);
+        Exits(0, await Run(model, "--table", "empty"));
+        Assert.Equal(["empty"], (await Sdk(_cluster).ListTablesAsync()).TableNames);
+        Exits(0, await Run(model));
+        Assert.Equal("1=own 2=facet", await States(_cluster, "by-state"));
+
+        var batch = Save("batch.json", $$"""
+            {'orders':[{'DeleteRequest':{'Key':{{Key(1)}} } },{'PutRequest':{'Item':{{Row(3, "put")}} } }],
+             'empty':[{'PutRequest':{'Item':{{Row(4, "put")}} } },
+                      {'PutRequest':{'Item':{'sk':5} } }]}
+            """);
+        Assert.StartsWith($"{batch}:3: The attribute 'sk' has no type", Exits(1, await Run(batch)).Error);
+        Assert.Equal(("2=facet 3=put", "4=put"), (await States(_cluster), await States(_cluster, table: "empty")));
+    }
+
+    [Fact]
+    public async Task A_models_maps_may_be_plain_or_repeat_their_type_but_a_mistyped_one_is_an_error()
+    {
+        await CreateOrders();
+        var model = Save("model.json", """
+            {'DataModel':[{'TableName':'orders','TableData':[
+             {'sk':{'N':'1'},'plain':{'M':{'x':5}},'twice':{'M':{'M':{'x':{'N':'6'}}}},'valid':{'M':{'M':{'N':'7'}}}},
+             {'sk':{'N':'2'},'bad':{'M':{'x':{'N':'five'}}}}]}]}
+            """);
+
+        Assert.Matches(":2: .* are converted.\n.*:3: The attribute 'bad' is invalid", Exits(1, await Run(model)).Error);
+
+        var item = (await Sdk(_cluster).ScanAsync(new(Orders))).Items.Single();
+        Assert.Equal(("5", "6", "7"), (item["plain"].M["x"].N, item["twice"].M["x"].N, item["valid"].M["M"].N));
+    }
+
+    [Fact]
+    public async Task Directories_of_dynamodump_and_Data_Pipeline_are_imported_only_if_complete()
+    {
+        Save("dump/orders/schema.json", Schema);
+        var last = Save("dump/orders/data/0002.json", $"{{'Items':[{Row(2, "b")}]}}");
+        Assert.Contains("0001.json is missing", Exits(1, await Run(PathOf("dump"))).Error);
+        var first = Save("dump/orders/data/0001.json", $"{{'Items':[{Row(1, "a")}],'LastEvaluatedKey':{Key(1)}}}");
+        Assert.Empty(Exits(0, await Run(PathOf("dump"))).Error);
+        Assert.Empty(Exits(0, await Run(last, first, "--table", Orders)).Error);
+
+        Save("pipeline/manifest", "{'name':'DynamoDB-export','version':3,'entries':[{'url':'s3://b/x/0f3a'}]}");
+        Assert.Contains("0f3a: The file is missing", Exits(1, await Run(PathOf("pipeline"), "--table", Orders)).Error);
+        Save("pipeline/0f3a", "{'sk':{'n':'3'},'state':{'s':'c'}}");
+        Exits(0, await Run(PathOf("pipeline"), "--table", Orders));
+        Assert.Equal("1=a 2=b 3=c", await States(_cluster, "by-state"));
+    }
+
+    [Fact]
+    public async Task Incremental_exports_apply_in_time_order_and_a_gap_is_refused()
+    {
+        await CreateOrders();
+        var full = Export("z", null, 1, Row(1, "a"), Row(2, "a"), Row(3, "a"), Row(4, "a"));
+        var second = Export("x", 2, 3, Change(1, "b", "c", 3), Change(2, null, "back", 3), Change(3, "a", null, 3));
+        Assert.Contains("from 2024-05-01T01:00:00Z to 2024-05-01T02:00:00Z", Exits(1, await Run(PathOf("s3"))).Error);
+        Assert.Empty(await States(_cluster));
+
+        // Across runs, the old images reveal the gap.
+        Exits(0, await Run(full));
+        Assert.Contains("An export may be missing", Exits(1, await Run(second)).Error);
+        Assert.Equal("1=a 2=a 4=a", await States(_cluster));
+
+        Export("y", 1, 2, Change(1, "a", "b", 2), Change(2, "a", null, 2), Change(5, null, "new", 2));
+        Exits(0, await Run(PathOf("s3")));
+        Assert.Equal("1=c 2=back 4=a 5=new", await States(_cluster, "by-state"));
+        Assert.Contains(", 0 imported", Exits(0, await Run(PathOf("s3"))).Text);
+
+        var loose = await Run(PathOf("s3/data/x.json"), PathOf("s3/data/y.json"), "--table", Orders);
+        Assert.Contains("Gaps between changes cannot be detected", Exits(0, loose).Error);
+        Assert.Equal("1=c 2=back 4=a 5=new", await States(_cluster));
+    }
+
+    [Fact]
+    public async Task The_options_that_messages_suggest_work()
+    {
+        await CreateOrders();
+        var csv = Save("results.csv", "'sk','state','price'\n'1','007','2.5'");
+        Assert.EndsWith("--overwrite --column-type price=N\n", Exits(0, await Run(csv, "--table", Orders)).Error);
+        Exits(2, await Run(csv, "--table", Orders, "--column-type", "price=money"));
+        Exits(0, await Run(csv, "--table", Orders, "--overwrite", "--column-type", "price=N"));
+        Assert.Equal("2.5", (await Sdk(_cluster).ScanAsync(new(Orders))).Items.Single()["price"].N);
+
+        Exits(0, await Run(Save("plain", "{'sk':2,'state':'b'}"), "--table", Orders, "--format", "plain-json"));
+        Assert.Equal("1=007 2=b", await States(_cluster));
+    }
+
+    [Fact]
+    public async Task Errors_are_limited_in_number_and_length_but_an_unread_rest_is_named()
+    {
+        await CreateOrders();
+        var huge = new string('x', 100_000);
+        string[] start = [Row(1, "a"), $"{{'{huge}':1}}", $"{{'v':{{'SS':['{huge}','{huge}']}}}}"];
+        var file = Save("bad", string.Join('\n', start.Concat(Enumerable.Repeat("?", 5000)).Append("[")));
+
+        var run = Exits(1, await Run(file, "--table", Orders));
+
+        Assert.InRange(run.Error.Length, 1, 30_000);
+        Assert.Contains("The rest of the file was not read.\n4,902 more messages not shown", run.Error);
+        Assert.Contains("1 imported, 0 unchanged; 5,003 not imported", run.Text);
+    }
+
+    private static string Key(int key) => $"{{'sk':{{'N':'{key}'}}}}";
+
+    private static string Row(int key, string state) => $"{{'sk':{{'N':'{key}'}},'state':{{'S':'{state}'}}}}";
+
+    private static string Change(int key, string? old, string? state, int time) =>
+        $"{{'Metadata':{{'WriteTimestampMicros':{{'N':'{time}'}}}},'Keys':{Key(key)}"
+        + (old is null ? "" : $",'OldImage':{Row(key, old)}")
+        + (state is null ? "}" : $",'NewImage':{Row(key, state)}}}");
+
+    private string Export(string id, int? fromHour, int toHour, params string[] lines)
+    {
+        var data = fromHour is null ? $"{id}/data/{id}.json" : $"data/{id}.json";
+        var period = fromHour is null ? "'exportTime'"
+            : "'exportType':'INCREMENTAL_EXPORT','outputView':'NEW_AND_OLD_IMAGES',"
+                + $"'exportFromTime':'2024-05-01T0{fromHour}:00:00.000Z','exportToTime'";
+        Save($"s3/{data}", string.Join('\n', lines));
+        Save($"s3/{id}/manifest-files.json", $"{{'itemCount':{lines.Length},'dataFileS3Key':'AWSDynamoDB/{data}'}}");
+        Save($"s3/{id}/manifest-summary.json", $$"""
+            {'tableArn':'arn:aws:dynamodb:eu-west-1:111122223333:table/orders','itemCount':{{lines.Length}},
+             'outputFormat':'DYNAMODB_JSON',{{period}}:'2024-05-01T0{{toHour}}:00:00.000Z'}
+            """);
+        return PathOf($"s3/{id}");
+    }
+
+    private async Task CreateOrders() => Exits(0, await Run(Path.GetDirectoryName(Save("dump/schema.json", Schema))!));
+
+    private string Save(string name, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(PathOf(name))!);
+        File.WriteAllText(PathOf(name), text.Replace('\'', '"'));
+        return PathOf(name);
+    }
+
+    private Task<ToolRun> Run(params string[] line) =>
+        ToolRun.Of(["import", "--url", _cluster["node1"].Url, "--from", .. line]);
+}
