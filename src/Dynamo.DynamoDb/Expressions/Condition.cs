@@ -62,6 +62,8 @@ internal enum PredicateKind
 /// <summary>A comparison or a Boolean function, applied to operands.</summary>
 internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> operands) : Condition
 {
+    private InList? _list;
+
     public PredicateKind Kind => kind;
 
     public ImmutableArray<Operand> Operands => operands;
@@ -101,7 +103,7 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
         if (operands[0].Evaluate(item) is not { } subject)
             return kind is PredicateKind.NotExists or PredicateKind.NotEqual;
         if (kind is PredicateKind.Exists or PredicateKind.NotExists) return kind == PredicateKind.Exists;
-        if (kind == PredicateKind.In) return IsIn(subject, item);
+        if (kind == PredicateKind.In) return (_list ??= new InList(operands.AsSpan()[1..])).Contains(subject, item);
         if (operands[1].Evaluate(item) is not { } other) return kind == PredicateKind.NotEqual;
         if (kind == PredicateKind.Contains) return Contains(subject, other, item);
         return Holds(kind, subject, other, kind == PredicateKind.Between ? operands[2].Evaluate(item) : null);
@@ -138,12 +140,32 @@ internal sealed class Predicate(PredicateKind kind, ImmutableArray<Operand> oper
         if (whole.Type != AttributeType.L && !whole.Type.IsSet()) return false;
         return operands[0].IndexFor(item).Contains(whole, part);
     }
+}
 
-    private bool IsIn(AttributeValue subject, Item item)
+/// <summary>The operands of IN. A filter tests many items, so the constants are hashed.</summary>
+internal sealed class InList
+{
+    // Hashing a long value costs more than comparing it, which mostly ends at its length or its first bytes.
+    private const int MaxHashedBytes = 256;
+
+    private readonly HashSet<AttributeValue> _hashed = [];
+    private readonly List<Operand> _others = [];
+
+    public InList(ReadOnlySpan<Operand> operands)
     {
-        for (var i = 1; i < operands.Length; i++)
+        foreach (var operand in operands)
         {
-            if (operands[i].Evaluate(item) == subject) return true;
+            if (operand is Constant { Value.Bytes.Length: <= MaxHashedBytes } constant) _hashed.Add(constant.Value);
+            else _others.Add(operand);
+        }
+    }
+
+    public bool Contains(AttributeValue subject, Item item)
+    {
+        if (subject.Bytes.Length <= MaxHashedBytes && _hashed.Contains(subject)) return true;
+        foreach (var operand in _others)
+        {
+            if (operand.Evaluate(item) == subject) return true;
         }
 
         return false;

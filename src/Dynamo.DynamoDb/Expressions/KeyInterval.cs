@@ -8,8 +8,6 @@ internal readonly record struct KeyInterval(byte[] From, byte[]? To)
     /// <summary>Gets the range of all keys. A key is never empty.</summary>
     public static KeyInterval All { get; } = new([0], null);
 
-    public bool IsEmpty => !EndsAfter(From);
-
     /// <summary>Gets whether <see cref="From"/> is the only value.</summary>
     public bool IsPoint => EndsWith(From);
 
@@ -29,40 +27,10 @@ internal readonly record struct KeyInterval(byte[] From, byte[]? To)
         };
     }
 
-    /// <summary>Returns sorted, disjoint intervals. Those that only touch stay apart, so points stay points.</summary>
-    public static List<KeyInterval> Union(List<KeyInterval> intervals)
-    {
-        intervals.Sort(static (left, right) => left.From.AsSpan().SequenceCompareTo(right.From));
-        List<KeyInterval> union = [];
-        foreach (var next in intervals)
-        {
-            if (union is not [.., var last] || !last.EndsAfter(next.From)) union.Add(next);
-            else if (last.EndsBefore(next)) union[^1] = last with { To = next.To };
-        }
-
-        return union;
-    }
-
-    /// <summary>Returns the non-empty intersections of two lists of sorted, disjoint intervals.</summary>
-    public static List<KeyInterval> Intersect(List<KeyInterval> left, List<KeyInterval> right)
-    {
-        List<KeyInterval> common = [];
-        for (int i = 0, j = 0; i < left.Count && j < right.Count;)
-        {
-            var from = left[i].From.AsSpan().SequenceCompareTo(right[j].From) > 0 ? left[i].From : right[j].From;
-            var firstToEnd = left[i].EndsBefore(right[j]) ? left[i++] : right[j++];
-            if (firstToEnd with { From = from } is { IsEmpty: false } overlap) common.Add(overlap);
-        }
-
-        return common;
-    }
-
     public bool Contains(ReadOnlySpan<byte> value) => value.SequenceCompareTo(From) >= 0 && EndsAfter(value);
 
     /// <summary>Returns whether a value is the greatest of the interval.</summary>
     public bool EndsWith(ReadOnlySpan<byte> value) => To is [.., 0] && value.SequenceEqual(To.AsSpan(..^1));
 
     private bool EndsAfter(ReadOnlySpan<byte> value) => To is null || value.SequenceCompareTo(To) < 0;
-
-    private bool EndsBefore(KeyInterval other) => To is not null && other.EndsAfter(To);
 }

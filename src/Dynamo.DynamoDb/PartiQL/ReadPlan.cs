@@ -23,6 +23,7 @@ internal sealed class ReadPlan
     private readonly ImmutableArray<KeyAttribute> _keys;
     private readonly int _partitionCount;
     private readonly int[] _combinations;
+    private readonly AllowedKeys?[] _allowed;
     private readonly List<KeyRead> _reads = [];
 
     /// <exception cref="ApiException">A key value or the ORDER BY clause does not fit the target.</exception>
@@ -33,6 +34,7 @@ internal sealed class ReadPlan
         _keys = target.PartitionKeys.AddRange(target.SortKeys);
         _partitionCount = target.PartitionKeys.Length;
         _combinations = new int[_keys.Length];
+        _allowed = new AllowedKeys?[_keys.Length];
         IsDescending =
             statement.OrderBy.Any(term => term.IsDescending && PositionOf(term.Attribute) >= _partitionCount);
         IsScan = !TryAddReads([]);
@@ -79,7 +81,9 @@ internal sealed class ReadPlan
         _deadline.Check();
         var (name, type) = _keys[position];
         var isPartition = position < _partitionCount;
-        var intervals = KeyInterval.Intersect([KeyInterval.All], Allowed(_statement.Where, values));
+        var allowed = _allowed[position] ??=
+            new AllowedKeys(_statement.Where, position, predicate => ComparisonOf(predicate, position));
+        var intervals = allowed.Given(values);
         if (isPartition && !intervals.TrueForAll(static interval => interval.IsPoint)) return false;
         _combinations[position] += intervals.Count;
         if (_combinations[position] > MaxReads)
@@ -98,34 +102,15 @@ internal sealed class ReadPlan
         return true;
     }
 
-    // Returns the values of the next key attribute with which a condition can hold, given those of the earlier ones.
-    private List<KeyInterval> Allowed(Condition? condition, ImmutableArray<AttributeValue> values) => condition switch
-    {
-        Junction { IsOr: true } any => KeyInterval.Union([.. any.Parts.SelectMany(part => Allowed(part, values))]),
-        Junction all => all.Parts.Select(part => Allowed(part, values)).Aggregate(KeyInterval.Intersect),
-        Predicate predicate => AllowedBy(predicate, values),
-        _ => [KeyInterval.All],
-    };
-
-    private List<KeyInterval> AllowedBy(Predicate predicate, ImmutableArray<AttributeValue> values)
+    // Returns a predicate that compares a key attribute with constants, up to a position. Otherwise returns null.
+    private KeyComparison? ComparisonOf(Predicate predicate, int lastPosition)
     {
         var operands = predicate.Operands;
         var position = operands[0] is DocumentPath { Steps.Length: 1 } path ? PositionOf(path.Attribute) : -1;
-        if (position < 0 || position > values.Length || !(predicate.IsRange || predicate.Kind == PredicateKind.In)
-            || !operands.Skip(1).All(static operand => operand is Constant)) return [KeyInterval.All];
-
-        AttributeValue[] given = [.. operands.Skip(1).Select(operand => CheckValue((Constant)operand, position))];
-        var isIn = predicate.Kind == PredicateKind.In;
-        if (position < values.Length)
-        {
-            var known = values[position];
-            var holds = isIn ? given.Contains(known) : Predicate.Holds(predicate.Kind, known, given[0], given[^1]);
-            return holds ? [KeyInterval.All] : [];
-        }
-
-        return isIn
-            ? KeyInterval.Union([.. given.Select(static value => KeyInterval.Of(PredicateKind.Equal, value, value))])
-            : [KeyInterval.Of(predicate.Kind, given[0], given[^1])];
+        if (position < 0 || position > lastPosition || !(predicate.IsRange || predicate.Kind == PredicateKind.In)
+            || !operands.Skip(1).All(static operand => operand is Constant)) return null;
+        return new KeyComparison(
+            position, predicate.Kind, [.. operands.Skip(1).Select(operand => CheckValue((Constant)operand, position))]);
     }
 
     private AttributeValue CheckValue(Constant constant, int position)

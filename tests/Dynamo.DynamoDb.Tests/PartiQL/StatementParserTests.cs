@@ -111,6 +111,28 @@ public sealed class StatementParserTests
         Assert.StartsWith("Too many decomposed read operations", Rejection(() => ReadsOf(product)));
     }
 
+    [Theory]
+    [InlineData("sk IN ?", " AND ", 600)]
+    [InlineData("sk IN ?", " OR ", 600)]
+    [InlineData("pk>'' AND sk IN ?", " OR ", 350)]
+    [InlineData("(pk='7' OR sk IN ?)", " AND ", 300)]
+    public void The_lists_of_a_clause_are_not_processed_again_for_each_key(string part, string separator, int lists)
+    {
+        var keys = Enumerable.Range(0, 1000).Select(static i => AttributeValue.Of($"{i}")).Chunk(100).ToList();
+        var numbers = Enumerable.Range(1, 99 * lists).Chunk(99)
+            .Select(static list => list.Append(0).Select(static i => AttributeValue.Of(Number.Of(i))).ToArray());
+        var statement = StatementParser.Parse(
+            $"{Select}({string.Join(" OR ", keys.Select(static _ => "pk IN ?"))}) AND "
+                + $"({string.Join(separator, Enumerable.Repeat(part, lists))}) AND sk = 0",
+            [.. keys.Concat(numbers).Select(static list => AttributeValue.ListOf([.. list]))]);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var plan = new ReadPlan(statement, Target);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100 << 20);
+        Assert.Equal(1000, plan.Reads.Count(read => read.Next is null && statement.Where!.Matches(plan.KeyOf(read))));
+    }
+
     private static Statement Parse(string text) => StatementParser.Parse(text, []);
 
     private static string ReadsOf(string where) => new ReadPlan(Parse(Select + where), Target) is { IsScan: false } plan
