@@ -40,11 +40,17 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
         Assert.Contains("SqliteOptions.Sync = Process", await CreateType(node));
     }
 
-    [Fact]
-    public async Task A_violated_invariant_stops_the_votes_of_one_group_although_the_actor_restarts()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_violated_invariant_stops_the_votes_of_one_group_although_the_actor_restarts(bool isCold)
     {
         var node = await Start(SyncMode.Full);
+        _store!.ReadLatency.Override = isCold;
         Assert.Equal("", await CreateType(node));
+
+        // The group's activation may interrupt the first write, whose version then differs from its ballot.
+        Assert.IsType<Stored>(await node.Execute(Write));
         var ballot = new Ballot((long)Assert.IsType<Stored>(await node.Execute(Write)).Version!);
         var group = new GroupId(Type, node.Ring.PartitionOf(Write.Key));
         var other = Enumerable.Range(0, 100).Select(static i => Key.Of(Type, "b", $"{i}"))

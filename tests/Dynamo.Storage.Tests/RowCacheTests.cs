@@ -21,16 +21,20 @@ public sealed class RowCacheTests
     }
 
     [Fact]
-    public void A_read_is_cached_only_if_nothing_was_committed_since_it_started()
+    public void A_read_is_cached_only_if_its_row_has_not_changed_since_it_started()
     {
         var cache = new RowCache(1 << 20);
         var before = cache.Commits;
-        cache.Commit([(At(2), Row(1))]);
+        cache.Commit([(At(1), null)]);
         cache.AddRead(At(1), Row(7), before);
         Assert.Null(cache.Read(At(1)));
         before = cache.Commits;
         cache.AddRead(At(1), Row(7), before);
         Assert.Equal(7UL, cache.Read(At(1))!.Floor);
+        // Rows share the stamps of their changes by hash, so a few unchanged ones may be rejected too.
+        cache.Commit([(At(2), Row(1))]);
+        foreach (var i in Enumerable.Range(10, 50)) cache.AddRead(At(i), Row(7), before);
+        Assert.Contains(Enumerable.Range(10, 50), i => cache.Read(At(i)) is not null);
         // Clearing the cache after a failure also invalidates reads in flight.
         cache.Clear();
         cache.AddRead(At(1), Row(7), before);
@@ -135,8 +139,10 @@ public sealed class RowCacheTests
                 var row = model.GetValueOrDefault(where) ?? RandomRow();
                 if (random.Next(2) == 0)
                 {
-                    var other = new RecordRow(where.Partition, KeyOf(1000));
-                    cache.Commit([(other, model[other] = RandomRow())]);
+                    cache.Commit([(where, null)]);
+                    cache.AddRead(where, row, commits);
+                    Assert.Null(cache.Peek(where));
+                    cache.Commit([(where, model[where] = RandomRow())]);
                     row = RandomRow();
                 }
                 else

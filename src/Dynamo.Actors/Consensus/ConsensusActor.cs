@@ -18,6 +18,8 @@ internal sealed class ConsensusActor : MachineActor
     {
         _hold = hold;
         _consensus = (ConsensusMachine)hold.Machine;
+        if (wiring.Store is IPrefetchingStore store)
+            _consensus.Use(new Prefetcher(store, message => Post(new FromNode(wiring.Self, message))));
     }
 
     protected override bool OnInput(object message, Instant now)

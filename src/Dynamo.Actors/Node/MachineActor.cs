@@ -17,6 +17,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
     // The maximum bounds how late an idle state machine runs after a clock step, which timers do not follow.
     private const double MinDelayMs = 1, MaxDelayMs = 60_000;
     private readonly EffectBuffers? _ownBuffers = sharesBuffers ? null : new EffectBuffers();
+    private readonly IActorRef _self = Context.Self;
     private Timer? _timer;
     private Instant _timerDeadline = Instant.Never;
     private TimeSpan _clockStepped;
@@ -68,11 +69,13 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
             return;
         }
 
-        var self = Self;
-        Wiring.Store.Enqueue(changes, result => self.Tell(new Written(this, id, result)), _failuresBeforeInput);
+        Wiring.Store.Enqueue(changes, result => _self.Tell(new Written(this, id, result)), _failuresBeforeInput);
     }
 
-    protected sealed override void OnReceive(object message)
+    protected override void OnReceive(object message) => Step(message);
+
+    /// <summary>Handles one input. Steps must not overlap, but need not run on the actor's thread.</summary>
+    protected void Step(object message)
     {
         var now = Wiring.Clock.Now;
         Prepare();
@@ -218,20 +221,21 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         if (deadline == default)
         {
             // The state machine is ready to continue at once, but yields to the messages already in the mailbox.
-            Self.Tell(TimerFired.Instance, ActorRefs.NoSender);
+            Post(TimerFired.Instance);
             return;
         }
 
-        _timer ??= new Timer(OnTimer, Self, Timeout.Infinite, Timeout.Infinite);
+        _timer ??= new Timer(_ => Post(TimerFired.Instance), null, Timeout.Infinite, Timeout.Infinite);
         // Rounds up so that the timer does not fire before the deadline.
         _timer.Change((long)Math.Ceiling(Math.Clamp((deadline - now).TotalMilliseconds, MinDelayMs, MaxDelayMs)), Timeout.Infinite);
     }
 
-    private static void OnTimer(object? self)
+    /// <summary>Sends a message to this actor from any thread.</summary>
+    protected void Post(object message)
     {
         try
         {
-            ((IActorRef)self!).Tell(TimerFired.Instance, ActorRefs.NoSender);
+            _self.Tell(message, ActorRefs.NoSender);
         }
         catch (RejectedExecutionException)
         {
@@ -239,7 +243,7 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
         }
     }
 
-    private sealed class TimerFired : INoSerializationVerificationNeeded
+    protected sealed class TimerFired : INoSerializationVerificationNeeded
     {
         public static readonly TimerFired Instance = new();
     }

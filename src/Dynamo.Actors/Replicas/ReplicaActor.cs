@@ -1,13 +1,19 @@
+using System.Runtime.ExceptionServices;
 using Akka.Actor;
 using Dynamo.Core;
+using Dynamo.Storage;
 
 namespace Dynamo.Actors;
 
 /// <summary>Hosts the <see cref="Replica"/> of one partition, which writes through the store's group commit.</summary>
-/// <remarks>Reads run on the actor's thread: they take microseconds, and writes to the key wait for them anyway.</remarks>
+/// <remarks>
+/// While the store is cold, the steps that may read it run on its threads, because all replicas share a few.
+/// </remarks>
 internal sealed class ReplicaActor : MachineActor
 {
     private readonly Replica _replica;
+    private readonly OffloadedSteps _steps;
+    private volatile bool _isServingRequest;
 
     public ReplicaActor(NodeWiring wiring, PartitionId partition)
         : this(wiring, wiring.Machines.CreateReplica(partition))
@@ -15,7 +21,25 @@ internal sealed class ReplicaActor : MachineActor
     }
 
     private ReplicaActor(NodeWiring wiring, Replica replica)
-        : base(wiring, replica, sharesBuffers: true) => _replica = replica;
+        : base(wiring, replica, sharesBuffers: true)
+    {
+        _replica = replica;
+        _steps = new OffloadedSteps(Step, fault => Post(new StepFailed(fault)));
+    }
+
+    protected override void OnReceive(object message)
+    {
+        if (message is StepFailed failed) ExceptionDispatchInfo.Throw(failed.Fault);
+        if (Wiring.Store is not SqliteEngine { ReadLatency.IsCold: true } store || IsInMemory(store, message))
+            _steps.Run(message);
+        else if (message is TimerFired && !_isServingRequest)
+            _steps.RunLater(store.ThreadsOf(ReadLane.Background), message);
+        else
+            _steps.Run(message, store.ThreadsOf(ReadLane.Row));
+    }
+
+    // Paged reads and deferred writes continue through a timer that is due at once.
+    protected override void OnStep() => _isServingRequest = _replica.Deadline == default;
 
     protected override bool OnInput(object message, Instant now)
     {
@@ -28,11 +52,27 @@ internal sealed class ReplicaActor : MachineActor
     // write; after a supervisor restart the next write removes it. The store rejects it if a write fails before it.
     protected override void PostStop()
     {
+        _steps.Stop();
         if (_replica.TakeUnreportedChanges() is { } changed) Wiring.Watches.Report(changed);
         var failuresSoFar = Wiring.Store.FailedTransactions;
         if (_replica.Seal() is { } seal) Wiring.Store.Enqueue([seal], static _ => { }, failuresSoFar);
         base.PostStop();
     }
+
+    private static bool IsInMemory(IPrefetchingStore store, object message) => message is Written
+        || (message is ReplicaInput input && KeyOf(input.Message) is { IsData: false } key
+            && store.IsInMemory(input.Partition, key));
+
+    private static Key? KeyOf(Message message) => message switch
+    {
+        ReplicaGet get => get.Key,
+        ReplicaDigest digest => digest.Key,
+        ReplicaPut put => put.Key,
+        CoordinateWrite write => write.Key,
+        _ => null,
+    };
+
+    private sealed record StepFailed(Exception Fault) : INoSerializationVerificationNeeded;
 }
 
 /// <summary>Maps each partition to its replica actor with a single array read.</summary>

@@ -38,6 +38,9 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <summary>The node's quarantine, which a state machine passes on to its successor.</summary>
     public Quarantine Quarantine { init => _node.Quarantine = value; }
 
+    /// <summary>Makes steps wait for a prefetch, instead of for the disk, while the store is cold.</summary>
+    public void Use(Prefetcher prefetcher) => _node.Prefetcher = prefetcher;
+
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
 
@@ -57,6 +60,7 @@ internal sealed class ConsensusMachine : INodeMachine
     {
         BeginStep(now, effects);
         if (message is HeldMessage held) Route(held.From, held.Message);
+        else if (message is PrefetchCompleted completed) Resume(completed);
         else if (_node.Guard?.Admits(from, message) != false) Route(from, message);
         _node.Scheduler.DropOutdated();
     }
@@ -64,11 +68,62 @@ internal sealed class ConsensusMachine : INodeMachine
     private void Route(NodeId from, Message message)
     {
         _node.OnMessageFrom(from);
-        _node.Scope = new StepScope(Group: null, IsRequest: message.Describe().Has(MessageTraits.Request));
+        _node.Scope = ScopeOf(message);
 
         // Reads count as load too. The acceptor reports the votes that wait for the store.
         if (_node.Scope.IsRequest && message is not (IConsensusResponse or PaxosAccept or PaxosPrepare))
             _node.Budget.OnVote(TimeSpan.Zero);
+        if (!_node.IsStoreCold || message is ConsistentCall) Dispatch(from, message);
+        else DispatchAfterPrefetch(from, message);
+    }
+
+    private static StepScope ScopeOf(Message message) =>
+        new(Group: null, IsRequest: message.Describe().Has(MessageTraits.Request));
+
+    private void Resume(PrefetchCompleted completed)
+    {
+        if (completed.Owner == _node.Prefetcher) completed.Resume();
+    }
+
+    // A message that is shed counts as lost.
+    private void DispatchAfterPrefetch(NodeId from, Message message) => TryRunAfterPrefetch(message, () =>
+    {
+        _node.Scope = ScopeOf(message);
+        Dispatch(from, message);
+    });
+
+    // Runs a message's step as soon as its rows are in memory. Returns false if it is shed instead.
+    private bool TryRunAfterPrefetch(Message message, Action step)
+    {
+        var prefetcher = _node.Prefetcher!;
+        if (FetchPlans.RowOf(message) is var (key, needsValue) && _groups.Find(key) is { IsVoting: true } group
+            && prefetcher.MustWait(group.Id.Partition, key))
+        {
+            if (Sheds(ReadLane.Row)) return false;
+            prefetcher.Defer(group.Id.Partition, key, needsValue, step);
+        }
+        else if (FetchPlans.Of(message, _node, _groups) is { } plan)
+        {
+            if (Sheds(plan.Lane)) return false;
+            prefetcher.Defer(plan, step);
+        }
+        else
+        {
+            step();
+        }
+
+        return true;
+    }
+
+    private bool Sheds(ReadLane lane)
+    {
+        if (!_node.Prefetcher!.IsFull(lane)) return false;
+        _node.Effects.Observe(new Observation.Shed(ShedPlace.Store));
+        return true;
+    }
+
+    private void Dispatch(NodeId from, Message message)
+    {
         switch (message)
         {
             case IConsensusResponse response:
@@ -175,6 +230,7 @@ internal sealed class ConsensusMachine : INodeMachine
         {
             View = old.View,
             Guard = old.Guard,
+            Prefetcher = old.Prefetcher,
             Quarantine = old.Quarantine,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,
@@ -182,6 +238,7 @@ internal sealed class ConsensusMachine : INodeMachine
             Now = old.Now,
             Effects = old.Effects,
         };
+        old.Prefetcher = null;
         _node.Stalled.Replace(old.Stalled);
         _node.Unpublished.Replace(old.Unpublished);
         _groups = new GroupTable(_node, oldGroups.DamageReports);
@@ -206,7 +263,23 @@ internal sealed class ConsensusMachine : INodeMachine
         if (call.Operation.IsWrite && !_tickets.TryUse(from, call.Ticket)) return;
 
         var pending = new PendingOperation(from, call, _node.Now + call.Remaining);
-        if (GroupOf(call.Key) is { } group) group.Proposer.Start(call.Key, pending);
+        if (_node.IsStoreCold) StartAfterPrefetch(call, pending);
+        else StartOperation(call.Key, pending);
+    }
+
+    private void StartAfterPrefetch(ConsistentCall call, PendingOperation pending)
+    {
+        var isAdmitted = TryRunAfterPrefetch(call, () =>
+        {
+            if (_node.Now > pending.Deadline) pending.Respond(_node, CallStatus.Busy);
+            else StartOperation(call.Key, pending);
+        });
+        if (!isAdmitted) pending.Respond(_node, CallStatus.Busy);
+    }
+
+    private void StartOperation(Key key, PendingOperation pending)
+    {
+        if (GroupOf(key) is { } group) group.Proposer.Start(key, pending);
         else pending.Respond(_node, CallStatus.NotVoter);
     }
 

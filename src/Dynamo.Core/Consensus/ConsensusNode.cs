@@ -57,6 +57,12 @@ internal sealed class ConsensusNode
     /// <summary>The guard for the current voter id, or null before the first view.</summary>
     public RollbackGuard? Guard { get; set; }
 
+    /// <summary>The prefetcher, or null if the store has none or this state has been replaced.</summary>
+    public Prefetcher? Prefetcher { get; set; }
+
+    /// <inheritdoc cref="IPrefetchingStore.IsCold"/>
+    public bool IsStoreCold => Prefetcher?.IsCold == true;
+
     public ChangeReporter Changes { get; }
 
     public Instant Now { get; set; }

@@ -5,6 +5,10 @@ internal abstract class ConsensusTask(ConsensusNode node)
 {
     private RequestId _request;
 
+    // The reads that the task waits for, and whether it is now running with their results.
+    private FetchPlan? _awaited;
+    private bool _hasPrefetched;
+
     /// <summary>The time at which <see cref="OnTimer"/> is due.</summary>
     public Instant DueAt { get; set; } = Instant.Never;
 
@@ -34,6 +38,7 @@ internal abstract class ConsensusTask(ConsensusNode node)
     public virtual void Stop()
     {
         DueAt = Instant.Never;
+        _awaited = null;
         ForgetRequest();
     }
 
@@ -44,6 +49,30 @@ internal abstract class ConsensusTask(ConsensusNode node)
 
     /// <summary>Sets the timer unless it is already due earlier.</summary>
     public void WakeBy(Instant at) => WakeAt(Instant.Min(at, DueAt));
+
+    /// <summary>Returns whether the task may read now. If not, its timer fires once the rows are in memory.</summary>
+    protected bool TryPrefetch(Func<FetchPlan> createPlan)
+    {
+        if (_awaited is not null) return false;
+        if (_hasPrefetched || !Node.IsStoreCold) return true;
+        var plan = createPlan();
+        _awaited = plan;
+        Node.Prefetcher!.Defer(plan, () =>
+        {
+            if (_awaited != plan || Node.Prefetcher is null) return;
+            _awaited = null;
+            _hasPrefetched = true;
+            try
+            {
+                Node.Budget.Resume(this);
+            }
+            finally
+            {
+                _hasPrefetched = false;
+            }
+        });
+        return false;
+    }
 
     /// <summary>Returns the id for a new request. Responses to earlier ones are ignored from now on.</summary>
     protected RequestId NewRequest()

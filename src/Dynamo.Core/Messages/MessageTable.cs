@@ -71,7 +71,7 @@ internal static class MessageTable
         AcceptLoss or RowDamaged => new(NodeLocal, 0, To.Consensus),
         MarkReport => new(Tag.MarkReport, MarkReport.Level, To.Consensus),
         MarkReply => new(Tag.MarkReply, MarkReport.Level, To.Consensus),
-        HeldMessage => new(NodeLocal, 0, To.Consensus),
+        HeldMessage or PrefetchCompleted => new(NodeLocal, 0, To.Consensus),
         RollbackDetected or ConsistentRowsImported => new(NodeLocal, 0, To.Membership),
         VoterRestarted or PeerDisconnected or BeginDrain or RecoverRow or VoterLoad => new(NodeLocal, 0, To.Coordinator),
         NodeStopping => new(Tag.NodeStopping, 7, To.Coordinator),

@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 // Clients cannot send the second kind, because a partition key is never empty.
 public sealed partial class Key
 {
-    private bool IsBucketScope => _name is [Separator];
+    internal bool IsBucketScope => _name is [Separator];
 
     /// <summary>Returns the scope of all keys that a sorted bucket has in one of a ring's partitions.</summary>
     internal static Key ScopeOf(string bucket, PartitionId partition, int partitions) => new(

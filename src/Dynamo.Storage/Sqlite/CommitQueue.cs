@@ -22,6 +22,9 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
 
     public WriteFailures Failures { get; } = new(options.BarrierFailureWindow);
 
+    /// <summary>The source of whether <see cref="RedoPolicy.ColdBatchSize"/> applies.</summary>
+    public required Func<bool> SplitsBatches { get; init; }
+
     /// <inheritdoc cref="INodeStore.Buffer"/>
     public StoreBuffer Buffer => buffer.State;
 
@@ -79,7 +82,10 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
         {
             lock (_lock)
             {
-                Dequeue(batch, options.MaxBatch, MaxBatchBytes);
+                var maxWrites = _writes.Count > 1 && SplitsBatches()
+                    ? RedoPolicy.ColdBatchSize(_writes.Take(options.MaxBatch).Select(static write => write.Changes))
+                    : options.MaxBatch;
+                Dequeue(batch, maxWrites, MaxBatchBytes);
                 if (batch.Count > 0 || _maintenance.Count > 0) return true;
                 if (_isClosed) return false;
                 _isWriterWaiting = true;

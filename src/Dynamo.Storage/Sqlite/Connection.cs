@@ -43,6 +43,9 @@ internal class Connection : IDisposable
 
     public SqliteHandle Handle { get; }
 
+    /// <inheritdoc cref="Statement.Timer"/>
+    public StepTimer? Timer { get; init; }
+
     public bool InTransaction => Handle.InTransaction;
 
     /// <summary>Opens a database with the default options. The key is null for a plaintext one.</summary>
@@ -53,7 +56,7 @@ internal class Connection : IDisposable
     /// <summary>Prepares a statement that is disposed with the connection.</summary>
     public Statement Prepare(string sql)
     {
-        var statement = new Statement(Handle, sql);
+        var statement = new Statement(Handle, sql) { Timer = Timer };
         _statements.Add(statement);
         return statement;
     }

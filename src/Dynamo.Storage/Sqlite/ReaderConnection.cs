@@ -10,7 +10,7 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
     private const string HintColumns = "stamp, p, sum, generation, floor, body, large";
 
     private LargeBodies? _bodies;
-    private Statement? _record, _scan, _descendingScan, _nextPartition, _lease, _hint, _scanHints, _cell;
+    private Statement? _record, _size, _scan, _descendingScan, _nextPartition, _lease, _hint, _scanHints, _cell;
 
     private LargeBodies Bodies => _bodies ??= new LargeBodies(this);
 
@@ -45,6 +45,18 @@ internal sealed class ReaderConnection(string path, SqliteOptions options, Large
         var packed = PackedRow.Of(stored, (RowKind)row.Number(0));
         if (packed.Body.Length <= longest) found = packed;
         return new StoreRead(StoreReadStatus.Found, stored);
+    }
+
+    /// <inheritdoc cref="WriterConnection.SizeOf"/>
+    public RowSize? SizeOf(RecordRow id)
+    {
+        var row = _size ??= Prepare(
+            "SELECT deleted, LENGTH(body), large FROM record WHERE p = ?1 AND b = ?2 AND n = ?3");
+        row.Bind(1, id.Partition.Index).Bind(2, id.Key.BucketUtf8).Bind(3, id.Key.Name);
+        using var reset = row.ResetOnExit();
+        if (!row.Step()) return null;
+        var bytes = row.NumberOrNull(2) is { } large ? Bodies.LengthOf(large) : row.Number(1);
+        return new RowSize(row.Number(0) == (long)RowKind.Deleted, bytes);
     }
 
     /// <summary>Returns whether all terms of a record are indexed; true for a missing or corrupt record.</summary>

@@ -3,14 +3,21 @@ namespace Dynamo.Storage;
 /// <summary>A pool of read-only connections, one per concurrent read. Thread-safe.</summary>
 internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCache? cache = null) : IDisposable
 {
-    private const int MaxIdle = 32;
+    private const int MaxIdle = 64;
+
+    // The read threads are many, and their rows are cold, so they cache little more than the B-trees' upper levels.
+    private const long ReadThreadCacheBytes = 1 << 20;
 
     // A scan page takes milliseconds; the timeout keeps a hung disk from blocking shutdown.
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
     private readonly object _lock = new();
-    private readonly Stack<ReaderConnection> _idle = [];
+    private readonly Stack<ReaderConnection> _idle = [], _idleOfReadThreads = [];
     private int _reading;
     private bool _closed;
+
+    public ReadLatency Latency { get; } = new();
+
+    private Stack<ReaderConnection> Idle => ReadThreads.IsCurrent ? _idleOfReadThreads : _idle;
 
     /// <summary>Runs a read on a pooled connection. The result must not refer to the connection.</summary>
     /// <exception cref="SqliteFailure">The database cannot be read.</exception>
@@ -21,8 +28,9 @@ internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCa
         var succeeded = false;
         try
         {
-            connection ??= new ReaderConnection(path, options, cache);
+            connection ??= Connect();
             var result = read(connection);
+            connection.Timer!.EndRead(Latency);
             succeeded = true;
             return result;
         }
@@ -41,7 +49,14 @@ internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCa
             var until = Environment.TickCount64 + (long)DrainTimeout.TotalMilliseconds;
             while (_reading > 0 && until - Environment.TickCount64 is > 0 and var left) Monitor.Wait(_lock, (int)left);
             while (_idle.TryPop(out var connection)) connection.Dispose();
+            while (_idleOfReadThreads.TryPop(out var connection)) connection.Dispose();
         }
+    }
+
+    private ReaderConnection Connect()
+    {
+        var bytes = ReadThreads.IsCurrent ? Math.Min(options.CacheBytes, ReadThreadCacheBytes) : options.CacheBytes;
+        return new ReaderConnection(path, options with { CacheBytes = bytes }, cache) { Timer = new StepTimer() };
     }
 
     // Returns null if the caller must open a new connection.
@@ -51,7 +66,7 @@ internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCa
         {
             ObjectDisposedException.ThrowIf(_closed, this);
             _reading++;
-            return _idle.TryPop(out var connection) ? connection : null;
+            return Idle.TryPop(out var connection) ? connection : null;
         }
     }
 
@@ -60,9 +75,9 @@ internal sealed class ReaderPool(string path, SqliteOptions options, LargeBodyCa
     {
         lock (_lock)
         {
-            if (succeeded && !_closed && _idle.Count < MaxIdle)
+            if (succeeded && !_closed && Idle.Count < MaxIdle)
             {
-                _idle.Push(connection!);
+                Idle.Push(connection!);
                 _reading--;
                 return;
             }

@@ -5,7 +5,7 @@ namespace Dynamo.Storage;
 /// <summary>A cache of recently committed or read records, stored as bytes.</summary>
 /// <remarks>
 /// SQLite readers drop their page cache at every commit. This cache is never older than the database: the writer adds
-/// committed rows before they leave the overlay, and a reader adds a row only if nothing committed during its read.
+/// committed rows before they leave the overlay, and a reader adds a row only if it has not changed during the read.
 /// The cache is cleared after a failure, when the database's state is uncertain.
 /// </remarks>
 internal sealed class RowCache
@@ -74,7 +74,7 @@ internal sealed class RowCache
         foreach (var (id, row) in rows) ShardOf(id, out var hash).Set(hash, id, row);
     }
 
-    /// <summary>Caches a row unless <see cref="Commits"/> has changed from its value before the read.</summary>
+    /// <summary>Caches a row unless it may have changed since <see cref="Commits"/> had the given value.</summary>
     public void AddRead(RecordRow id, PackedRow row, long commits) =>
         ShardOf(id, out var hash).AddRead(hash, id, row, commits);
 
@@ -98,6 +98,9 @@ internal sealed class RowCache
     {
         private readonly Lock _lock = new();
         private RowSlab _young = new(slabBytes), _old = new(slabBytes);
+
+        // The latest commit of any row with the same hash bits. A cold read outlasts several commits of other rows.
+        private readonly long[] _changedAt = new long[1024];
         private long _hits, _misses;
 
         public (long Hits, long Misses, long Bytes) Measures
@@ -149,6 +152,7 @@ internal sealed class RowCache
         {
             lock (_lock)
             {
+                _changedAt[hash % _changedAt.Length] = cache.Commits;
                 _old.Remove(hash, id);
                 if (row is null) _young.Remove(hash, id);
                 else Put(hash, id, row);
@@ -160,7 +164,8 @@ internal sealed class RowCache
         {
             lock (_lock)
             {
-                if (commits == cache.Commits && _young.Find(hash, id) < 0 && _old.Find(hash, id) < 0) Put(hash, id, row);
+                if (commits < _changedAt[hash % _changedAt.Length]) return;
+                if (_young.Find(hash, id) < 0 && _old.Find(hash, id) < 0) Put(hash, id, row);
             }
         }
 
@@ -170,6 +175,7 @@ internal sealed class RowCache
             {
                 _young.Clear();
                 _old.Clear();
+                Array.Fill(_changedAt, cache.Commits);
             }
         }
 

@@ -30,9 +30,12 @@ public sealed partial class SqliteEngine
     {
         try
         {
-            return ScanRecords((reader, corrupt) => reader.HasCorruptNeighbor(partition, key, corrupt))
-                ? new StoreRead(StoreReadStatus.Failed, Error: $"A read in {partition} found a row with a corrupt key.")
-                : new StoreRead(StoreReadStatus.Missing);
+            var (row, confirmed) = (new RecordRow(partition, key), Prefetched?.ConfirmedMissing);
+            if (confirmed?.Contains(row) != true
+                && ScanRecords((reader, corrupt) => reader.HasCorruptNeighbor(partition, key, corrupt)))
+                return new(StoreReadStatus.Failed, Error: $"A read in {partition} found a row with a corrupt key.");
+            confirmed?.Add(row);
+            return new StoreRead(StoreReadStatus.Missing);
         }
         catch (StoreFailedException fault)
         {

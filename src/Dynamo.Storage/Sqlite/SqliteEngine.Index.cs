@@ -14,8 +14,11 @@ public sealed partial class SqliteEngine
     /// </remarks>
     public IReadOnlyList<IndexRow> ScanIndex(IndexRange range, int limit) => ScanIndex(range, limit, withRecords: true);
 
+    // A migration adds index rows without a write, so a prefetched page would lack them.
     IReadOnlyList<IndexRow> IRowScanner.ScanTerms(IndexRange range, int limit) =>
-        ScanIndex(range, limit, withRecords: false);
+        Prefetched is { } reads && KeysToIndex == 0
+            ? reads.Scan(new IndexScan(this, range with { After = null }), range.After, limit)
+            : ScanIndex(range, limit, withRecords: false);
 
     private List<IndexRow> ScanIndex(IndexRange range, int limit, bool withRecords)
     {
@@ -40,6 +43,12 @@ public sealed partial class SqliteEngine
     public IReadOnlyList<(Key Key, bool IsDeleted)> ScanKeysDescending(PartitionId partition, Key before, int limit)
     {
         ArgumentNullException.ThrowIfNull(before);
+        return Prefetched?.Scan(new DescendingKeyScan(this, partition, before.Bucket), before, limit)
+            ?? KeysBefore(partition, before, limit);
+    }
+
+    private List<(Key Key, bool IsDeleted)> KeysBefore(PartitionId partition, Key before, int limit)
+    {
         // A corrupt key that looks higher than the bound would make the seek start too low and miss the rows above it.
         // An ascending seek stops at that same row, and discards it.
         _ = ScanKeys(partition, before.Bucket, before, 1);

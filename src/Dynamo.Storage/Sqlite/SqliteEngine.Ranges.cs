@@ -7,11 +7,14 @@ public sealed partial class SqliteEngine
 {
     IReadOnlyList<(Key Key, StoredRecord? Stored)> IRowScanner.ScanAll(
         PartitionId partition, Key after, int limit, int? valueBytes) =>
-        ScanRange(partition, new KeyRange(null, after), limit, valueBytes);
+        Prefetched?.Scan(new RowScan(this, partition, Bucket: null, Before: null, valueBytes), after, limit)
+            ?? ScanRange(partition, new KeyRange(null, after), limit, valueBytes);
 
     List<(Key Key, StoredRecord? Stored)> IRowScanner.ScanBetween(
         PartitionId partition, RowBounds bounds, int limit, int? valueBytes) =>
-        ScanRange(partition, KeyRange.Between(bounds), limit, valueBytes);
+        Prefetched?.Scan(
+            new RowScan(this, partition, bounds.After.Bucket, bounds.Before, valueBytes), bounds.After, limit)
+            ?? ScanRange(partition, KeyRange.Between(bounds), limit, valueBytes);
 
     // The records of the redo log are left to single reads, which mostly find them in the row cache.
     private List<(Key, StoredRecord?)> ScanRange(PartitionId partition, KeyRange range, int limit, int? valueBytes)

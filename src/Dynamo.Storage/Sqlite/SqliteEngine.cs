@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using Dynamo.Core;
 using Dynamo.Platform;
 
@@ -72,7 +73,8 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         _cache = new RowCache(options.RowCacheBytes);
         _readers = new ReaderPool(_path, options, _cache.Large);
         _overlay = new Overlay(_hintCounts, StampInDatabase);
-        var transactions = new TransactionRunner(_path, options, _totals, _cache, _memtable, () => ++_lastLargeId, watermark);
+        var transactions = new TransactionRunner(
+            _path, options, _totals, _cache, _memtable, () => ++_lastLargeId, watermark, new WriterLookups(_readers));
         RecoverySummary = DescribeRecovery(transactions.Recovery, watermark);
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);
@@ -180,10 +182,15 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
                 : new StoreRead(StoreReadStatus.Missing, Queued: true);
         }
 
+        var prefetched = Prefetched;
+        if (prefetched?.Find(row, mayBeOutline: longerThan == 0) is { } known) return known;
+
         // ReadRow is a separate method so that its closure is not allocated on a cache hit.
-        return Volatile.Read(ref _disposed) == 0 && _cache.Read(row) is { } cached
+        var read = Volatile.Read(ref _disposed) == 0 && _cache.Read(row) is { } cached
             ? new StoreRead(StoreReadStatus.Found, cached.Stored())
             : ReadRow(row, longerThan);
+        prefetched?.Add(row, read);
+        return read;
     }
 
     public IReadOnlyList<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit) =>
@@ -287,7 +294,13 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         try
         {
             var commits = _cache.Commits;
-            if (_memtable.Read(row) is { } logged) return logged;
+            var began = Stopwatch.GetTimestamp();
+            if (_memtable.Read(row) is { } logged)
+            {
+                ReadLatency.Record(steps: 1, slowSteps: ReadLatency.IsSlow(began) ? 1 : 0);
+                return logged;
+            }
+
             var (read, found) = _readers.Read(
                 reader => (reader.Record(row.Partition, row.Key, longerThan, _cache.MaxBodyBytes, out var found), found));
             if (found is not null) _cache.AddRead(row, found, commits);

@@ -14,6 +14,9 @@ internal sealed class Statement : IDisposable
         _statement = connection.Prepare(sql);
     }
 
+    /// <summary>The timer of the steps, or null for none.</summary>
+    public StepTimer? Timer { get; init; }
+
     public Statement Bind(int index, long value)
     {
         Check(_statement.BindNumber(index, value));
@@ -52,7 +55,7 @@ internal sealed class Statement : IDisposable
     /// <summary>Advances to the next row; returns false if there is none.</summary>
     public bool Step()
     {
-        var code = _statement.Step();
+        var code = Timer?.Step(_statement) ?? _statement.Step();
         if (code == raw.SQLITE_ROW) return true;
         if (code == raw.SQLITE_DONE) return false;
         throw _connection.LastFailure();

@@ -35,7 +35,7 @@ internal sealed class TransactionRunner : IDisposable
     /// <summary>Connects and recovers the redo log. The watermark is the one that the previous run left.</summary>
     public TransactionRunner(
         string path, SqliteOptions options, StoreTotals totals, RowCache cache, Memtable memtable, Func<long> nextLargeId,
-        Watermark? watermark)
+        Watermark? watermark, WriterLookups lookups)
     {
         _path = path;
         _options = options;
@@ -46,7 +46,7 @@ internal sealed class TransactionRunner : IDisposable
         try
         {
             _watermark = new WatermarkFile(path, options.Sync, CommitCount.Read(_connection) ?? throw RedoManifest.Damaged());
-            _log = new RedoLog(path, options, cache, totals, memtable, _watermark);
+            _log = new RedoLog(path, options, cache, totals, memtable, _watermark, lookups);
             Recovery = _log.Recover(_connection, watermark);
         }
         catch
@@ -76,6 +76,15 @@ internal sealed class TransactionRunner : IDisposable
     /// <inheritdoc cref="StoreTotals.Counts"/>
     public (long Records, long Tombstones) Counts => _totals.Counts;
 
+    public RecentCommits RecentCommits { get; } = new();
+
+    /// <summary>Whether the redo log currently saves a batch from reading cold pages.</summary>
+    public bool LogsColdRows => _log is { IsCold: true, HasRoom: true } && MayLog;
+
+    // While the database fails, commits go to it directly: they must not be acknowledged and pile up in the log.
+    private bool MayLog => _error is null && _flushError is null && Now >= _bypassLogUntil
+        && _room < DiskRoom.Short && Volatile.Read(ref _suspensions) == 0;
+
     private static long Now => Environment.TickCount64;
 
     private long RetryTime => Now + (long)_options.RetryInterval.TotalMilliseconds;
@@ -91,6 +100,7 @@ internal sealed class TransactionRunner : IDisposable
         _schedule.OnWrite(Now);
         LeaveRoomForFlush();
         var error = Attempt(CommitChanges, _options.BeforeTransaction);
+        if (error is null) RecentCommits.Add(_changes);
         _changes.Clear();
         if (error is not null) _cache.Clear();
         return SetError(error);
@@ -207,11 +217,9 @@ internal sealed class TransactionRunner : IDisposable
         if (_room == DiskRoom.Critical && _flushError is null) TryFlushAll();
     }
 
-    // While the database fails, commits go to it directly: they must not be acknowledged and pile up in the log.
     private void CommitChanges(WriterConnection connection)
     {
-        var isHealthy = _error is null && _flushError is null && Now >= _bypassLogUntil;
-        if (isHealthy && _room < DiskRoom.Short && Volatile.Read(ref _suspensions) == 0 && _log.Accepts(_changes))
+        if (MayLog && _log.Accepts(_changes))
         {
             if (_log.TryAppend(connection, _changes)) return;
             _bypassLogUntil = RetryTime;

@@ -24,7 +24,10 @@ internal sealed class Writer : IDisposable
     public Writer(SqliteOptions options, Overlay overlay, TransactionRunner transactions)
     {
         (_overlay, Transactions) = (overlay, transactions);
-        Queue = new CommitQueue(options, overlay, new WriteBuffer(options.Buffer, transactions));
+        Queue = new CommitQueue(options, overlay, new WriteBuffer(options.Buffer, transactions))
+        {
+            SplitsBatches = () => transactions.LogsColdRows,
+        };
         _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-writer" };
         _thread.Start();
     }

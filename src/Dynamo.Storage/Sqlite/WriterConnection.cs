@@ -155,9 +155,9 @@ internal sealed class WriterConnection : Connection
 
     /// <summary>Stores a record of the redo log in the open transaction. A corrupt one becomes a corrupt row.</summary>
     /// <remarks>Keeping the previous row instead would silently bring back an older value.</remarks>
-    public void Flush(RecordRow id, LoggedRow logged)
+    public void Flush(RecordRow id, LoggedRow logged, StoredRecord? prefetched = null)
     {
-        var stored = logged.Read();
+        var stored = prefetched ?? logged.Read();
         var previous = ReadPrevious(id);
         _flushedCounts.Replace(id, previous?.Size, logged.Size);
         if (stored is not null)

@@ -15,6 +15,7 @@ public class WireTagTests
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
         typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
         typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
+        typeof(PrefetchCompleted),
     ];
 
     [Fact]
@@ -149,6 +150,7 @@ public class WireTagTests
             new RollbackDetected(1, default, default),
             new ConsistentRowsImported(),
             new RecoverRow(key, null, 0),
+            new PrefetchCompleted(key, static () => { }),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

@@ -101,9 +101,16 @@ internal sealed class BackgroundBudget : ConsensusTask
     public override void OnTimer()
     {
         _pace.OnTime(Node.Now);
+        if (Node.Now >= NextTurn) Resume((_waiting.Count > 0 ? _waiting : _waitingComparisons)[0]);
+        else Review();
+    }
+
+    /// <summary>Runs a task whose turn has come, or that has spent its turn on starting a prefetch.</summary>
+    public void Resume(ConsensusTask task)
+    {
         try
         {
-            if (Node.Now >= NextTurn) Run((_waiting.Count > 0 ? _waiting : _waitingComparisons)[0]);
+            Run(task);
         }
         finally
         {

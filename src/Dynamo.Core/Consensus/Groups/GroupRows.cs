@@ -5,9 +5,7 @@ namespace Dynamo.Core;
 /// <summary>Access to a group's rows in the local store. Any damage that it finds is reported to the group.</summary>
 internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 {
-    public const int PageSize = 256;
-
-    private const int MaxReplyBytes = 256 << 10;
+    public const int PageSize = 256, MaxReplyBytes = 256 << 10;
 
     private PartitionId Partition => group.Id.Partition;
 
@@ -20,7 +18,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
         node.Stalled.Track(group, key, row.Record);
         node.Unpublished.Track(group, key, row.Record);
-        node.Occupancy.OnChange(Partition, key);
+        node.Occupancy.OnChange(Partition, key, isRemoval: false);
         return new StoreChange.PutRecord(Partition, key, row.ToStored());
     }
 
@@ -29,7 +27,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         node.Ages.OnRemoved(key);
         node.Stalled.Track(group, key, Record.Empty);
         node.Unpublished.Track(group, key, Record.Empty);
-        node.Occupancy.OnChange(Partition, key);
+        node.Occupancy.OnChange(Partition, key, isRemoval: true);
         return new StoreChange.RemoveRecord(Partition, key);
     }
 
@@ -138,48 +136,42 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         return new RowsReply(id, group.State.Report, entries.MoveToImmutable(), page.IsLast);
     }
 
-    /// <summary>Returns the keys that precede one in its bucket, in descending order, or null if the store fails.</summary>
-    /// <remarks>It may skip corrupt rows. Only an empty result marks the end.</remarks>
-    public List<Key>? ScanKeysBefore(Key before, int limit)
+    /// <summary>Reads a row from the store, and checks that a missing one is not hidden by a corrupt key.</summary>
+    public static StoreRead ReadStored(INodeStore store, PartitionId partition, Key key, bool mayOmitValue)
     {
-        try
-        {
-            return [.. node.Store.ScanKeysDescending(Partition, before, limit).Select(static row => row.Key)];
-        }
-        catch (StoreFailedException fault)
-        {
-            node.Effects.Observe(new Observation.StoreFailed(fault.Message));
-            return null;
-        }
+        var read = mayOmitValue ? store.ReadOutline(partition, key) : store.Read(partition, key);
+        return read is { Status: StoreReadStatus.Missing, Queued: false } ? store.ConfirmMissing(partition, key) : read;
     }
 
-    /// <summary>Returns the result of <see cref="RowScans.ScanBetween"/>, or null if the store fails.</summary>
-    public List<(Key Key, StoredRecord? Stored)>? ScanBetween(RowBounds bounds, int limit, int? valueBytes) =>
-        CheckedScan(() => node.Store.ScanBetween(Partition, bounds, limit, valueBytes));
-
-    /// <summary>Returns the next keys, as <see cref="RowScans.ScanAll"/> does, or null if the store fails.</summary>
+    /// <summary>Returns a group's next keys, as <see cref="RowScans.ScanAll"/> does.</summary>
     /// <remarks>A page with fewer than <see cref="PageSize"/> rows is the last.</remarks>
-    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after, int? valueBytes = null) => CheckedScan(() =>
+    public static List<(Key Key, StoredRecord? Stored)> ScanType(
+        INodeStore store, GroupId id, Key? after, int? valueBytes)
     {
-        var (prefix, rows) = (TypedBucket.OfType(group.Id.Type), new List<(Key Key, StoredRecord? Stored)>());
+        var (prefix, rows) = (TypedBucket.OfType(id.Type), new List<(Key Key, StoredRecord? Stored)>());
         after ??= Key.Bound(prefix, [0]);
 
         // The buckets of a type are adjacent in key order.
         while (rows.Count < PageSize)
         {
-            var page = node.Store.ScanAll(Partition, after, PageSize - rows.Count, valueBytes);
+            var page = store.ScanAll(id.Partition, after, PageSize - rows.Count, valueBytes);
             rows.AddRange(page.TakeWhile(row => TypedBucket.IsOf(row.Key.Bucket, prefix)));
             if (page.Count == 0 || !TypedBucket.IsOf((after = page[^1].Key).Bucket, prefix)) break;
         }
 
         return rows;
-    });
+    }
 
-    private List<(Key Key, StoredRecord? Stored)>? CheckedScan(Func<List<(Key Key, StoredRecord? Stored)>> scan)
+    private List<(Key Key, StoredRecord? Stored)>? ScanStore(Key? after, int? valueBytes = null) =>
+        CheckedScan(store => ScanType(store, group.Id, after, valueBytes));
+
+    /// <summary>Runs a scan and reports the damage that it finds. Returns null if the store fails.</summary>
+    public List<(Key Key, StoredRecord? Stored)>? CheckedScan(
+        Func<INodeStore, List<(Key Key, StoredRecord? Stored)>> scan)
     {
         try
         {
-            var rows = scan();
+            var rows = scan(node.Store);
             if (DiscardedRows.Report(node.Self, node.Store, node.Effects).Contains(Partition)) group.OnDamage();
 
             // Another state machine may have taken the report.
@@ -199,8 +191,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
 
     private ConsistentRow? Read(Key key, bool mayOmitValue, out bool isQueued, out bool isCorrupt)
     {
-        var read = mayOmitValue ? node.Store.ReadOutline(Partition, key) : node.Store.Read(Partition, key);
-        if (read is { Status: StoreReadStatus.Missing, Queued: false }) read = node.Store.ConfirmMissing(Partition, key);
+        var read = ReadStored(node.Store, Partition, key, mayOmitValue);
         isQueued = read.Queued;
         isCorrupt = read.Status == StoreReadStatus.Corrupt;
 

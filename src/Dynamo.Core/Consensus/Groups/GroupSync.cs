@@ -102,6 +102,10 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             _isStopped = true;
         }
 
+        public override FetchPlan? PlanFor(RowsReply reply) => _missing.IsEmpty
+            ? FetchPlans.OwnRows(Group.Id, _cursor, reply.Rows)
+            : FetchPlans.Rows(ReadLane.Scan, Group.Id.Partition, _missing, withValues: false);
+
         protected override void Continue()
         {
             // If the voter cannot vote yet, requests are waiting for the copy.
@@ -109,6 +113,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             if (!_missing.IsEmpty) RequestRecords(_missing);
             else if (_isFarBehind) RequestRecords(_cursor);
             else if (!HasPageGet) RequestBallots(_cursor, own: null);
+            else if (!TryPrefetch(() => FetchPlans.Page(ReadLane.Scan, Group.Id, _cursor))) return;
             else if (Group.Rows.Scan(_cursor) is { } own && !_isStopped) RequestBallots(_cursor, own);
             else Fail();
         }

@@ -15,6 +15,9 @@ internal sealed class KeyFetch(ConsensusNode node, ConsensusGroup group, NodeId 
     private ConsistentRow _latest = ConsistentRow.None;
     private int _sourcesRead;
 
+    /// <summary>The read that the acceptor repeats after a response.</summary>
+    public FetchPlan Plan => FetchPlans.Rows(ReadLane.Row, group.Id.Partition, [prepare.Key], withValues: true);
+
     public void Start()
     {
         // The acceptor compares the result with its own row.

@@ -5,10 +5,14 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
 {
     private readonly List<(NodeId From, RequestId Id, Message Request)> _queue = [];
 
+    /// <summary>Returns whether a request bypasses the budget.</summary>
+    /// <remarks>A client waits for a single key, and for a copy during which the group cannot vote.</remarks>
+    public static bool IsUrgent(ConsensusGroup group, Message request) =>
+        request is RowsGet { Keys.Length: 1 } || !group.VotesWhileSyncing;
+
     public void OnRequest(NodeId from, RequestId id, Message request)
     {
-        // A client waits for the fetch of a single key, and for a copy during which the group cannot vote.
-        if (request is RowsGet { Keys.Length: 1 } || !group.VotesWhileSyncing)
+        if (IsUrgent(group, request))
         {
             Respond(from, request);
         }
@@ -23,6 +27,7 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
     {
         if (_queue.Count == 0 || !Node.Budget.TryEnter(this)) return;
         var (from, _, request) = _queue[0];
+        if (!TryPrefetch(() => FetchPlans.ResponseTo(request))) return;
         _queue.RemoveAt(0);
         Respond(from, request);
         if (_queue.Count > 0) WakeAt(Node.Now);

@@ -63,6 +63,9 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
         Node.Budget.Charge(startedAt);
     }
 
+    /// <summary>Returns the reads that <see cref="OnRows"/> would make for a response, or null for none.</summary>
+    public abstract FetchPlan? PlanFor(RowsReply reply);
+
     /// <summary>Sends the next request. It is called again if <see cref="TryAcquire"/> defers it.</summary>
     protected abstract void Continue();
 

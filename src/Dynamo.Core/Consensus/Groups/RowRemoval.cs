@@ -26,6 +26,7 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
     public override void OnTimer()
     {
         if (group.VotesWhileSyncing && !Node.Budget.TryEnter(this)) return;
+        if (!TryPrefetch(() => FetchPlans.Page(ReadLane.Background, group.Id, _cursor))) return;
         if (group.Rows.ScanKeys(_cursor) is not { } keys)
         {
             Pause(Node.Settings.ReplicaTimeout);

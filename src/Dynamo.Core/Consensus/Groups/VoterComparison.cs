@@ -53,10 +53,16 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         _routineAt = Instant.Never;
     }
 
+    public override FetchPlan? PlanFor(RowsReply reply) => NewerRows(_page!, reply) is { Count: > 0 } newer
+        ? FetchPlans.Rows(ReadLane.Scan, Group.Id.Partition, [.. newer.Select(static at => at.Key)], withValues: false)
+        : null;
+
     protected override void Continue()
     {
         if (_pass == Pass.None) BeginPass();
         if (_page is null && !Node.Budget.TryEnter(this)) return;
+        if (_page is null && Node.MayStartBackgroundRound
+            && !TryPrefetch(() => FetchPlans.Page(ReadLane.Background, Group.Id, _cursor))) return;
         if (!Node.MayStartBackgroundRound || (_page is null && !TryReadPage()))
         {
             Release();
@@ -128,13 +134,16 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         return true;
     }
 
-    private void RepairMissed(RowPage page, RowsReply reply)
+    private static List<RowEntry> NewerRows(RowPage page, RowsReply reply)
     {
         var own = page.Rows.ToDictionary(static entry => entry.Key, static entry => entry.Row.Accepted);
-        foreach (var entry in reply.Rows)
-        {
-            if (!page.Covers(entry.Key) || entry.Accepted <= own.GetValueOrDefault(entry.Key)) continue;
+        return [.. reply.Rows.Where(row => page.Covers(row.Key) && row.Accepted > own.GetValueOrDefault(row.Key))];
+    }
 
+    private void RepairMissed(RowPage page, RowsReply reply)
+    {
+        foreach (var entry in NewerRows(page, reply))
+        {
             // The page may be outdated by now. A tombstone for a missing row is left to the voter that still has it.
             if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is { } local
                 && entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))

@@ -63,8 +63,25 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
     /// <summary>Has the voters accept a key's current value again, or a tombstone if it has expired.</summary>
     public void Refresh(Key key)
     {
-        if (IsBusyWith(key)) return;
-        Enqueue(key, new PendingOperation(default, null, node.Now + node.Settings.RequestTimeout));
+        if (!node.IsStoreCold || !node.Prefetcher!.MustWait(group.Id.Partition, key))
+        {
+            Begin();
+            return;
+        }
+
+        node.BackgroundRounds++;
+        node.Prefetcher.Defer(group.Id.Partition, key, needsValue: true, () =>
+        {
+            node.BackgroundRounds--;
+            node.Scope = new StepScope(group.Id, key);
+            if (node.Prefetcher is not null) Begin();
+        });
+
+        void Begin()
+        {
+            if (IsBusyWith(key)) return;
+            Enqueue(key, new PendingOperation(default, null, node.Now + node.Settings.RequestTimeout));
+        }
     }
 
     /// <summary>Queues an operation for a Paxos round.</summary>

@@ -22,6 +22,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private Instant _rescanAt = Instant.Never;
     private int _timeouts;
 
+    // The start of the latest prefetch. Rows that have become due since then wait for the next batch.
+    private Instant _plannedAt = Instant.Never;
+
     // Whether expired values are waiting because the node has reached its limit of background rounds.
     private bool _hasExpiryBacklog;
 
@@ -79,6 +82,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     public override void OnTimer()
     {
+        if (!TryPrefetch(PlanDue)) return;
         ForgetRequest();
         _timeouts = _batch.IsEmpty ? 0 : _timeouts + 1;
         _batch = CollectDue(out var nextDue);
@@ -122,18 +126,29 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
             if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
     }
 
+    private FetchPlan PlanDue()
+    {
+        _plannedAt = Node.Now;
+        var due = _dueAt.Where(row => row.Value.At <= Node.Now)
+            .ToLookup(static row => row.Value.IsTombstone, static row => row.Key);
+        ImmutableArray<Key> keys = [.. due[true].Take(MaxBatch), .. due[false].Take(MaxBatch)];
+        return FetchPlans.Rows(ReadLane.Background, group.Id.Partition, keys, withValues: false);
+    }
+
     // Returns the tombstones that are due, and starts a round for each expired value.
     private ImmutableArray<Tombstone> CollectDue(out Instant nextDue)
     {
         var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
         var mayReap = group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
+        var dueBy = Instant.Min(now, _plannedAt);
+        _plannedAt = Instant.Never;
         nextDue = Instant.Never;
         _hasExpiryBacklog = false;
         if (!Node.ReachesMajority(group.Configuration)) return [];
 
         foreach (var (key, (dueAt, isTombstone)) in _dueAt.ToArray())
         {
-            if (dueAt > now || batch.Count == MaxBatch)
+            if (dueAt > dueBy || batch.Count == MaxBatch)
             {
                 nextDue = Instant.Min(nextDue, dueAt);
                 continue;
@@ -144,6 +159,9 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
                 _hasExpiryBacklog = true;
                 continue;
             }
+
+            // Nothing can be reaped while a voter is down, so reading every tombstone would be in vain.
+            if (isTombstone && !mayReap) continue;
 
             var read = group.Rows.Read(key, out _, mayOmitValue: true);
             if (!group.IsServing) return [];

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>A voter's cache of the partitions in which it has no row of a recently scanned bucket.</summary>
-/// <remarks>An entry lasts until a row of its bucket and partition changes, or the group's role does.</remarks>
+/// <remarks>An entry lasts until a change of a row may make it wrong, or the group's role changes.</remarks>
 internal sealed class BucketOccupancy
 {
     // This is 4 MiB, or 1,024 buckets with the default number of partitions.
@@ -12,10 +12,15 @@ internal sealed class BucketOccupancy
     private readonly Dictionary<string, Entry[]> _buckets = new(StringComparer.Ordinal);
 
     /// <summary>Notes that a row is about to be stored or removed.</summary>
-    public void OnChange(PartitionId partition, Key key)
+    public void OnChange(PartitionId partition, Key key, bool isRemoval)
     {
-        if (_buckets.TryGetValue(key.Bucket, out var entries)) entries[partition.Index] = default;
+        if (_buckets.TryGetValue(key.Bucket, out var entries) && (isRemoval || entries[partition.Index].IsEmpty))
+            entries[partition.Index] = default;
     }
+
+    /// <summary>Returns whether a poll of a bucket would read a group's rows.</summary>
+    public bool MustProbe(ConsensusGroup group, string bucket) => group.IsServing
+        && !(_buckets.TryGetValue(bucket, out var entries) && entries[group.Id.Partition.Index].IsValidIn(group));
 
     /// <summary>Returns whether the cache lists a bucket as empty in a group.</summary>
     public bool IsKnownEmpty(ConsensusGroup group, string bucket) => _buckets.TryGetValue(bucket, out var entries)

@@ -6,10 +6,10 @@ namespace Dynamo.Core;
 internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?> groups, NodeId reader, TermsGet get)
 {
     // These bound the response, and the time for which the scan holds up votes.
-    private const int MaxTermBytes = 256 << 10, MaxScanned = 8 * RangeRead.MaxRows;
+    public const int MaxTermBytes = 256 << 10, MaxScanned = 8 * RangeRead.MaxRows;
 
     private readonly ImmutableArray<TermRow>.Builder _rows = ImmutableArray.CreateBuilder<TermRow>();
-    private readonly int _limit = Math.Clamp(get.Limit, 1, RangeRead.MaxRows);
+    private readonly int _limit = LimitOf(get);
     private long _termBytes, _valueBytes;
     private int _scanned;
 
@@ -29,25 +29,33 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         }
     }
 
+    public static int LimitOf(TermsGet get) => Math.Clamp(get.Limit, 1, RangeRead.MaxRows);
+
+    /// <summary>Returns the index rows in a request's range, which it reads in batches as they are needed.</summary>
+    public static IEnumerable<IndexRow> TermsOf(INodeStore store, TermsGet get)
+    {
+        // One row more tells whether the page is the last.
+        for (var (range, batchSize) = (get.Range, LimitOf(get) + 1); ; batchSize = RangeRead.MaxRows)
+        {
+            var batch = store.ScanTerms(range, batchSize);
+            foreach (var row in batch) yield return row;
+            if (batch.Count < batchSize) yield break;
+            range = range with { After = batch[^1].Place };
+        }
+    }
+
     private TermsReply? Scan()
     {
-        var (range, last) = (get.Range, get.Range.After);
-
-        // One row more tells whether the page is the last.
-        for (var batchSize = _limit + 1; ; batchSize = RangeRead.MaxRows)
+        var last = get.Range.After;
+        foreach (var row in TermsOf(node.Store, get))
         {
-            var batch = node.Store.ScanTerms(range, batchSize);
-            foreach (var row in batch)
-            {
-                if (IsFull) return Reply(last);
-                if (!TryAdd(row.Place, row.Partition)) return null;
-                _scanned++;
-                last = row.Place;
-            }
-
-            if (batch.Count < batchSize) return Reply(through: null);
-            range = range with { After = last };
+            if (IsFull) return Reply(last);
+            if (!TryAdd(row.Place, row.Partition)) return null;
+            _scanned++;
+            last = row.Place;
         }
+
+        return Reply(through: null);
     }
 
     private bool TryAdd(IndexPlace place, PartitionId partition)

@@ -13,8 +13,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     /// <summary>The most rows that a voter reads for one call.</summary>
     public const int MaxRows = GroupRows.PageSize;
 
-    // The rows that another voter lists beyond the number that the reader has.
-    private const int MaxExtraRows = 16;
+    /// <summary>The rows that another voter lists beyond the number that the reader has.</summary>
+    public const int MaxExtraRows = 16;
 
     private readonly GroupConfiguration _configuration = group.Configuration;
     private readonly int _ownIndex = group.VoterIndex;

@@ -23,13 +23,11 @@ internal static class RangeScan
     /// <param name="withValues">Whether to read the values of large records, and end the page at its size limit.</param>
     public static RowPage? ScanRange(this ConsensusGroup group, Key scope, SortRange range, int limit, bool withValues)
     {
-        // One row more tells whether the page is the last.
-        var bounds = new RowBounds(scope.LowerBound(range.From.Span), scope.UpperBound(range.To));
+        var bounds = BoundsOf(scope, range);
         var valueBytes = withValues ? RangeReadRequest.PageBytes : (int?)null;
-        var scanned = range.IsDescending
-            ? Descending(group.Rows, bounds, limit + 1, valueBytes)
-            : group.Rows.ScanBetween(bounds, limit + 1, valueBytes);
-        if (scanned is null) return null;
+        var scanned = group.Rows.CheckedScan(
+            store => ScanStore(store, group.Id.Partition, scope, range, limit, valueBytes));
+        if (scanned is null || (range.IsDescending && bounds.Before is null)) return null;
 
         var (rows, bytes) = (new List<(Key Key, ConsistentRow Row)>(scanned.Count), 0L);
         foreach (var (key, stored) in scanned)
@@ -47,24 +45,34 @@ internal static class RangeScan
         return group.ReadsRanges() ? new RowPage(rows, IsLast: rows.Count == scanned.Count) : null;
     }
 
+    /// <summary>Returns a page's stored rows, and one more, which tells whether the page is the last.</summary>
+    public static List<(Key Key, StoredRecord? Stored)> ScanStore(
+        INodeStore store, PartitionId partition, Key scope, SortRange range, int limit, int? valueBytes) =>
+        range.IsDescending
+            ? Descending(store, partition, BoundsOf(scope, range), limit + 1, valueBytes)
+            : store.ScanBetween(partition, BoundsOf(scope, range), limit + 1, valueBytes);
+
+    private static RowBounds BoundsOf(Key scope, SortRange range) =>
+        new(scope.LowerBound(range.From.Span), scope.UpperBound(range.To));
+
     // A descending scan may skip corrupt rows, which a voter must notice. It therefore only finds the page's lowest key.
-    private static List<(Key Key, StoredRecord? Stored)>? Descending(
-        GroupRows store, RowBounds bounds, int limit, int? valueBytes)
+    private static List<(Key Key, StoredRecord? Stored)> Descending(
+        INodeStore store, PartitionId partition, RowBounds bounds, int limit, int? valueBytes)
     {
-        if (bounds.Before is not { } before) return null;
+        if (bounds.Before is not { } before) return [];
         var found = 0;
         while (found < limit)
         {
-            if (store.ScanKeysBefore(before, limit - found) is not { } keys) return null;
-            var inRange = keys.TakeWhile(bounds.Contains).Count();
+            var keys = store.ScanKeysDescending(partition, before, limit - found);
+            var inRange = keys.TakeWhile(row => bounds.Contains(row.Key)).Count();
             found += inRange;
             if (inRange == 0 || inRange < keys.Count) break;
-            before = keys[^1];
+            before = keys[^1].Key;
         }
 
         var covered = found < limit ? bounds : bounds with { After = before.Predecessor() };
-        var rows = store.ScanBetween(covered, int.MaxValue, valueBytes);
-        rows?.Reverse();
+        var rows = store.ScanBetween(partition, covered, int.MaxValue, valueBytes);
+        rows.Reverse();
         return rows;
     }
 }

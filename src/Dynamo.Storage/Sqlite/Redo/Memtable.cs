@@ -7,12 +7,12 @@ namespace Dynamo.Storage;
 /// <remarks>
 /// Readers check the <see cref="Overlay"/> first, the memtable second and the database last, and a record moves in
 /// that direction by being added before it is removed. Only the writer thread changes the memtable, so the members that
-/// it alone calls read without the lock. Other threads read the log's files under the lock, which keeps a file from
-/// being reused meanwhile.
+/// it alone calls read without the lock. Other threads read the log's files without it too, so that no commit waits
+/// for a cold read, and then check that the file has not been reused meanwhile.
 /// </remarks>
 internal sealed class Memtable
 {
-    // Commits need the lock, so a scan releases it after reading this many records.
+    // Commits need the lock, so a scan releases it after finding this many records.
     private const int RecordsPerLock = 32;
 
     private readonly Lock _lock = new();
@@ -74,13 +74,10 @@ internal sealed class Memtable
     /// <exception cref="SqliteFailure">The log cannot be read.</exception>
     public StoreRead? Read(RecordRow id)
     {
-        lock (_lock)
-        {
-            if (_rows.Find(id) is not { } row) return null;
-            return row.Read() is { } stored
-                ? new StoreRead(StoreReadStatus.Found, stored)
-                : new StoreRead(StoreReadStatus.Corrupt);
-        }
+        LoggedRow? found;
+        lock (_lock) found = _rows.Find(id);
+        if (found is not { } row || !TryRead(id, row, out var stored)) return null;
+        return new StoreRead(stored is null ? StoreReadStatus.Corrupt : StoreReadStatus.Found, stored);
     }
 
     /// <summary>Returns the partitions that have entries.</summary>
@@ -118,23 +115,21 @@ internal sealed class Memtable
         var (skipped, count, bytes) = (replaced.ToHashSet(), 0, 0L);
         while (true)
         {
+            List<(RecordRow Id, LoggedRow Row)> rows;
             lock (_lock)
+                rows = [.. _rows.In(partition, range).Where(at => !skipped.Contains(at.Id.Key)).Take(RecordsPerLock)];
+            foreach (var (id, row) in rows)
             {
-                var start = page.Count;
-                var rows = _rows.In(partition, range).Where(entry => !skipped.Contains(entry.Id.Key));
-                foreach (var (id, row) in rows.Take(RecordsPerLock))
-                {
-                    var stored = row.Read();
-                    page.Add((id.Key, stored));
-                    if (count >= limit || bytes >= maxBytes) return page;
-                    if (stored is null) continue;
-                    count++;
-                    bytes += row.BodyBytes;
-                }
-
-                if (page.Count - start < RecordsPerLock) return page;
-                range = range with { After = page[^1].Key, Start = page[^1].Key };
+                if (!TryRead(id, row, out var stored)) continue;
+                page.Add((id.Key, stored));
+                if (count >= limit || bytes >= maxBytes) return page;
+                if (stored is null) continue;
+                count++;
+                bytes += stored.Record.BodyBytes;
             }
+
+            if (rows.Count < RecordsPerLock) return page;
+            range = range with { After = rows[^1].Id.Key, Start = rows[^1].Id.Key };
         }
     }
 
@@ -183,6 +178,22 @@ internal sealed class Memtable
         }
 
         return keys;
+    }
+
+    // Returns false if the row has left the log. A file is reused only once its segment has no entries, and a segment
+    // is appended to but never overwritten.
+    private bool TryRead(RecordRow id, LoggedRow row, out StoredRecord? stored)
+    {
+        while (true)
+        {
+            stored = row.Read();
+            lock (_lock)
+            {
+                if (row.Segment.LiveRows > 0) return true;
+                if (_rows.Find(id) is not { } current) return false;
+                row = current;
+            }
+        }
     }
 
     // Sets or clears a row's index terms, and returns how many it had.

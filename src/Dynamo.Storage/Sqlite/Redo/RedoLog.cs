@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using Dynamo.Core;
 using SQLitePCL;
@@ -25,12 +26,15 @@ internal sealed class RedoLog : IDisposable
     // Commits wait for a flush step, so it is also limited in bytes, and in the other segment's rows that it passes.
     private const int MaxStepBytes = 1 << 20, MaxSkippedRows = 2048;
 
+    private static readonly TimeSpan MaxColdStep = TimeSpan.FromMilliseconds(25);
+
     private readonly string _path;
     private readonly SqliteOptions _options;
     private readonly RowCache _cache;
     private readonly StoreTotals _totals;
     private readonly Memtable _memtable;
     private readonly WatermarkFile _watermark;
+    private readonly WriterLookups _lookups;
     private readonly RedoFile?[] _files = new RedoFile?[RedoFile.Count];
     private readonly RedoFrame _frame = new();
     private readonly WireWriter _scratch = new(4096);
@@ -47,7 +51,8 @@ internal sealed class RedoLog : IDisposable
     private bool _isManifestStale;
 
     public RedoLog(
-        string path, SqliteOptions options, RowCache cache, StoreTotals totals, Memtable memtable, WatermarkFile watermark)
+        string path, SqliteOptions options, RowCache cache, StoreTotals totals, Memtable memtable,
+        WatermarkFile watermark, WriterLookups lookups)
     {
         _path = path;
         _options = options;
@@ -55,6 +60,7 @@ internal sealed class RedoLog : IDisposable
         _totals = totals;
         _memtable = memtable;
         _watermark = watermark;
+        _lookups = lookups;
     }
 
     /// <summary>Whether the database holds all records.</summary>
@@ -73,6 +79,13 @@ internal sealed class RedoLog : IDisposable
     public double Fill => Active is { } active
         ? Math.Max(active.Length, (double)(active.LiveRows + active.LiveTerms) * MinBytesPerEntry) / CapacityOf(active)
         : _segments.Length == RedoFile.Count ? 1 : 0;
+
+    /// <summary>Whether the log is enabled, and has space for a batch.</summary>
+    public bool HasRoom => _options is { RedoLogBytes: > 0, Sync: SyncMode.Full }
+        && (Active is not null || _segments.Length < RedoFile.Count);
+
+    /// <inheritdoc cref="IPrefetchingStore.IsCold"/>
+    public bool IsCold => _lookups.IsCold;
 
     private RedoSegment? Active => _segments is [.., { IsSealed: false } newest] ? newest : null;
 
@@ -110,10 +123,7 @@ internal sealed class RedoLog : IDisposable
     }
 
     /// <summary>Returns whether a batch is worth logging, and the log has space for it.</summary>
-    public bool Accepts(List<StoreChange> changes) =>
-        _options is { RedoLogBytes: > 0, Sync: SyncMode.Full }
-        && (Active is not null || _segments.Length < RedoFile.Count)
-        && RedoPolicy.ShouldLog(changes);
+    public bool Accepts(List<StoreChange> changes) => HasRoom && RedoPolicy.ShouldLog(changes);
 
     /// <summary>Attempts to make a batch durable in the log. Each row must occur only once.</summary>
     /// <returns>False if the log's file cannot be written. <see cref="WriteThrough"/> may still succeed.</returns>
@@ -149,6 +159,7 @@ internal sealed class RedoLog : IDisposable
     public void WriteThrough(WriterConnection connection, List<StoreChange> changes, Action? beforeCommit)
     {
         var superseded = new Dictionary<RecordRow, LoggedRow>();
+        if (IsCold) _lookups.Warm(changes);
         connection.Begin();
         foreach (var change in changes)
         {
@@ -196,7 +207,12 @@ internal sealed class RedoLog : IDisposable
         if (Flushing is not { } segment) return;
         var rows = NextRowsToFlush(segment, maxRows, out var cursor);
         connection.Begin();
-        foreach (var (id, row) in rows) connection.Flush(id, row);
+        if (Flush(connection, rows) is var flushed && flushed < rows.Count)
+        {
+            rows = rows[..flushed];
+            cursor = rows[^1].Id;
+        }
+
         if (rows.Count < segment.LiveRows)
         {
             CommitManifest(connection, _segments, cursor);
@@ -236,6 +252,23 @@ internal sealed class RedoLog : IDisposable
     {
         foreach (var file in _files) file?.Dispose();
     }
+
+    // Returns the number of rows stored. Cold rows take so long that their step is limited in time too.
+    private int Flush(WriterConnection connection, List<(RecordRow Id, LoggedRow Row)> rows)
+    {
+        var (began, flushed) = (Stopwatch.GetTimestamp(), 0);
+        foreach (var chunk in rows.Chunk(WriterLookups.Parallelism))
+        {
+            var records = IsCold ? _lookups.ReadForFlush(chunk) : null;
+            for (var i = 0; i < chunk.Length; i++) connection.Flush(chunk[i].Id, chunk[i].Row, records?[i]);
+            flushed += chunk.Length;
+            if (records is not null && Stopwatch.GetElapsedTime(began) >= MaxColdStep) break;
+        }
+
+        return flushed;
+    }
+
+    private RowSize? SizeInMemory(RecordRow id) => _memtable.Find(id)?.Size ?? _cache.Peek(id)?.Size;
 
     // Replicas receive the same writes, so the salt varies the capacity to keep them from flushing at the same time.
     private double CapacityOf(RedoSegment segment) =>
@@ -322,13 +355,16 @@ internal sealed class RedoLog : IDisposable
         _counts.Clear();
         _cached.Clear();
         _appended.Clear();
+        var sizes = !IsCold ? null : _lookups.SizesOf(
+            [.. changes.Select(static change => RecordRow.Of(change)!.Value).Where(id => SizeInMemory(id) is null)]);
         // This transaction writes nothing, but it takes the write lock, so a locked or read-only database fails the batch.
         connection.Begin();
         foreach (var put in changes.Cast<StoreChange.PutRecord>())
         {
             var id = new RecordRow(put.Partition, put.Key);
             var row = PackedRow.Of(put.Stored, out var terms, _scratch);
-            _counts.Replace(id, _memtable.Find(id)?.Size ?? _cache.Peek(id)?.Size ?? connection.SizeOf(id), row.Size);
+            if (sizes is null || !sizes.TryGetValue(id, out var size)) size = SizeInMemory(id) ?? connection.SizeOf(id);
+            _counts.Replace(id, size, row.Size);
             _appended.Add((id, row, _frame.Add(id, row), terms));
             _cached.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         }

@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>The reads that a voter's steps make, in a form that touches only the store.</summary>
+internal static class FetchPlans
+{
+    /// <summary>Returns the one row that a message's step reads, or null.</summary>
+    public static (Key Key, bool NeedsValue)? RowOf(Message message) => message switch
+    {
+        ConsistentCall { Operation.Kind: not OperationKind.Range } call => (call.Key, true),
+        PaxosRead read => (read.Key, false),
+        PaxosAccept accept => (accept.Key, false),
+        PaxosPrepare prepare => (prepare.Key, true),
+        VersionAgeGet get => (get.Key, true),
+        _ => null,
+    };
+
+    /// <summary>Returns the plan for any other message whose step reads rows, or null.</summary>
+    public static FetchPlan? Of(Message message, ConsensusNode node, GroupTable groups) => message switch
+    {
+        ConsistentCall { Operation.Range: { } range } call when groups.Find(call.Key) is { } group =>
+            Range(group, call.Key, range, Math.Clamp(call.Operation.Limit, 1, RangeRead.MaxRows), withValues: true),
+        RangeCheck check when groups.Find(check.Partition) is { } group =>
+            Range(group, check.Partition, check.Range, check.Count + RangeRead.MaxExtraRows, withValues: false),
+        TermsGet get => Terms(get),
+        OccupancyGet get => Occupancy(get, node, groups),
+        TombstoneCheck check => Tombstones(check.Group, check.Tombstones),
+        TombstoneRemove remove => Tombstones(remove.Group, remove.Tombstones),
+        RowsGet or PageGet when groups.Find(((IGroupMessage)message).Group) is { } group
+            && PageServer.IsUrgent(group, message) => ResponseTo(message),
+        RowsReply reply when node.Scheduler.Find(reply.Id) is KeyFetch fetch => fetch.Plan,
+        RowsReply { Rows.IsEmpty: false } reply => (node.Scheduler.Find(reply.Id) as RowReader)?.PlanFor(reply),
+        _ => null,
+    };
+
+    /// <summary>Returns the plan for a <see cref="RowsGet"/> or a <see cref="PageGet"/>.</summary>
+    public static FetchPlan ResponseTo(Message request)
+    {
+        if (request is PageGet page) return Page(ReadLane.Scan, page.Group, page.After, page.Digest is null);
+        var get = (RowsGet)request;
+        return get.Keys.IsEmpty
+            ? Page(ReadLane.Scan, get.Group, get.After)
+            : Rows(get.Keys.Length == 1 ? ReadLane.Row : ReadLane.Scan, get.Group.Partition, get.Keys, true);
+    }
+
+    /// <summary>Returns the plan for single rows. Values are read up to the size of a response.</summary>
+    public static FetchPlan Rows(ReadLane lane, PartitionId partition, ImmutableArray<Key> keys, bool withValues) =>
+        new(lane, store => ReadEach(
+            store, partition, keys.Select(static key => (key, (StoredRecord?)null)),
+            withValues ? GroupRows.MaxReplyBytes : null));
+
+    /// <summary>Returns the plan for <see cref="GroupRows.Scan"/>.</summary>
+    public static FetchPlan Page(ReadLane lane, GroupId group, Key? after, bool withValues = false)
+    {
+        int? valueBytes = withValues ? GroupRows.MaxReplyBytes : null;
+        return new FetchPlan(lane, store =>
+            ReadEach(store, group.Partition, GroupRows.ScanType(store, group, after, valueBytes), valueBytes));
+    }
+
+    /// <summary>Returns the plan for <see cref="GroupRows.ReadPage"/>.</summary>
+    public static FetchPlan OwnRows(GroupId group, Key? after, ImmutableArray<RowEntry> entries) =>
+        new(ReadLane.Scan, store =>
+        {
+            var own = GroupRows.ScanType(store, group, after, valueBytes: null);
+            ReadEach(store, group.Partition, own, valueBytes: null);
+            if (own.Count < GroupRows.PageSize) return;
+            foreach (var entry in entries.Where(entry => entry.Key.CompareTo(own[^1].Key) > 0))
+                GroupRows.ReadStored(store, group.Partition, entry.Key, mayOmitValue: true);
+        });
+
+    private static FetchPlan Tombstones(GroupId group, ImmutableArray<Tombstone> tombstones) =>
+        Rows(ReadLane.Scan, group.Partition, [.. tombstones.Select(static row => row.Key)], withValues: false);
+
+    private static FetchPlan Range(ConsensusGroup group, Key scope, SortRange range, int limit, bool withValues)
+    {
+        var (partition, valueBytes) = (group.Id.Partition, withValues ? RangeReadRequest.PageBytes : (int?)null);
+        return new FetchPlan(scope.IsBucketScope ? ReadLane.Scan : ReadLane.Query, store =>
+        {
+            var rows = RangeScan.ScanStore(store, partition, scope, range, limit, valueBytes);
+            ReadEach(store, partition, rows.Take(limit), valueBytes);
+        });
+    }
+
+    private static FetchPlan Terms(TermsGet get) => new(ReadLane.Query, store =>
+    {
+        var valueBytes = get.Range.Field == LogId.Field ? 0L : RangeReadRequest.PageBytes;
+        var rows = TermScan.TermsOf(store, get).Take(TermScan.MaxScanned + 1)
+            .Where(row => get.Partitions.Contains(row.Partition)).Take(TermScan.LimitOf(get));
+        foreach (var row in rows)
+        {
+            if (!Key.TryIn(get.Range.Bucket, row.Place.Name.Span, out var key)) continue;
+            var read = GroupRows.ReadStored(store, row.Partition, key, mayOmitValue: valueBytes <= 0);
+            valueBytes -= read.Stored?.Record.BodyBytes ?? 0;
+        }
+    });
+
+    private static FetchPlan? Occupancy(OccupancyGet get, ConsensusNode node, GroupTable groups)
+    {
+        if (!SortedBucket.Is(get.Bucket) || groups.OfType(TypedBucket.TypeOf(get.Bucket)) is not { } all) return null;
+        var probes = all.OfType<ConsensusGroup>()
+            .Where(group => get.Partitions.Contains(group.Id.Partition) && node.Occupancy.MustProbe(group, get.Bucket))
+            .Select(group => Range(
+                group, Key.ScopeOf(get.Bucket, group.Id.Partition, all.Length), SortRange.All, 1, withValues: false))
+            .ToList();
+        return probes.Count == 0 ? null : new FetchPlan(ReadLane.Scan, store => probes.ForEach(p => p.Read(store)));
+    }
+
+    // Reads the records that a scan has left out. Only bodies count, so that it stops no earlier than the step does.
+    private static void ReadEach(
+        INodeStore store, PartitionId partition, IEnumerable<(Key Key, StoredRecord? Stored)> rows, long? valueBytes)
+    {
+        foreach (var (key, scanned) in rows)
+        {
+            if (valueBytes <= 0) return;
+            var stored = scanned ?? GroupRows.ReadStored(store, partition, key, valueBytes is null).Stored;
+            valueBytes -= stored?.Record.BodyBytes ?? 0;
+        }
+    }
+}
