@@ -66,6 +66,9 @@ internal static class ColdScenario
         yield return await load.Closed("gets without delay", env.Seconds, InFlight, load.Get);
 
         disk.SetReadDelay(TimeSpan.FromMilliseconds(1));
+
+        // Slow reads take other code paths, which the runtime has yet to compile.
+        await load.Closed("", env.Seconds, InFlight, load.Get);
         yield return await load.Closed("gets", env.Seconds, InFlight, load.Get);
         yield return await load.BesideScan("cached item beside scan", env.Seconds);
         yield return await load.Open("mixed", env.Seconds, perSecond: 500, i => i % 2 == 0 ? load.Get() : load.Put());

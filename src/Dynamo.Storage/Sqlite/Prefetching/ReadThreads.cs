@@ -1,3 +1,5 @@
+using Dynamo.Platform;
+
 namespace Dynamo.Storage;
 
 /// <summary>A bounded pool of threads that wait for the disk. They start on demand, and end when idle.</summary>
@@ -10,7 +12,10 @@ internal sealed class ReadThreads(int maxThreads)
     private static bool t_isCurrent;
 
     private readonly Queue<Action> _queue = new();
-    private int _threads, _idle;
+
+    // The last thread to fall asleep is woken first, so that those which are not needed end.
+    private readonly List<Wakeup> _sleeping = [];
+    private int _threads;
 
     /// <summary>Whether the calling thread belongs to such a pool.</summary>
     public static bool IsCurrent => t_isCurrent;
@@ -18,33 +23,53 @@ internal sealed class ReadThreads(int maxThreads)
     /// <summary>Queues work, which must not throw.</summary>
     public void Run(Action work)
     {
+        Wakeup? woken = null;
         lock (_queue)
         {
             _queue.Enqueue(work);
-            Monitor.Pulse(_queue);
-            if (_queue.Count <= _idle || _threads == maxThreads) return;
-            _threads++;
+            if (_sleeping.Count > 0)
+            {
+                woken = _sleeping[^1];
+                _sleeping.RemoveAt(_sleeping.Count - 1);
+            }
+            else
+            {
+                if (_threads == maxThreads) return;
+                _threads++;
+            }
         }
 
-        new Thread(Work) { IsBackground = true, Name = "dynamo-store-reader" }.UnsafeStart();
+        if (woken is not null) woken.Signal();
+        else new Thread(Work) { IsBackground = true, Name = "dynamo-store-reader" }.UnsafeStart();
     }
 
     private void Work()
     {
         t_isCurrent = true;
-        while (Take() is { } work) work();
+        using var wakeup = new Wakeup();
+        while (Take(wakeup) is { } work) work();
     }
 
-    private Action? Take()
+    private Action? Take(Wakeup wakeup)
     {
-        lock (_queue)
+        while (true)
         {
-            _idle++;
-            for (var isWanted = true; isWanted && _queue.Count == 0;) isWanted = Monitor.Wait(_queue, IdleTimeout);
-            _idle--;
-            if (_queue.TryDequeue(out var work)) return work;
-            _threads--;
-            return null;
+            lock (_queue)
+            {
+                if (_queue.TryDequeue(out var work)) return work;
+                _sleeping.Add(wakeup);
+            }
+
+            while (!wakeup.Wait(IdleTimeout))
+            {
+                lock (_queue)
+                {
+                    // A thread that is no longer listed is about to get its signal.
+                    if (!_sleeping.Remove(wakeup)) continue;
+                    _threads--;
+                    return null;
+                }
+            }
         }
     }
 }
