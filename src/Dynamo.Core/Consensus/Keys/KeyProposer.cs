@@ -292,6 +292,10 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
 
         // Every prepare stores a large row again, so the other proposer gets the time for a whole round.
         var round = _isLarge ? group.Proposer.MinPhaseTimeout : TimeSpan.Zero;
+
+        // On slow disks, a retry after the usual backoff would always preempt the other proposer's accept.
+        if (!_isLarge && _wasRejected && Node.LastPhaseTime > group.Proposer.SlowPhase)
+            round = Node.Backoff(0, group.Proposer.MinPhaseTimeout, Node.Settings.ReplicaTimeout * 2);
         if (_queue.Count == 0) Finish();
         else Enter(Phase.Waiting, round + Node.Backoff(_failures++, FirstBackoff, MaxBackoff));
     }
