@@ -21,6 +21,10 @@ public sealed class BackupVerificationTests(SweptNode node) : RecoveryTest(node)
         Assert.Equal("2", (await DescribeBackup(arn)).Text("SourceTableDetails.ItemCount"));
     }
 
+    [Fact]
+    public async Task The_stored_digest_never_changes() =>
+        Assert.Equal("eb987487cfceaf5e02d799f9a1c919f2", (await Archive(isDeletedTable: false)).Archived!.Digest);
+
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]
