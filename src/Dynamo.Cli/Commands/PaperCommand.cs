@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Dynamo.Cli.Paper;
 using Dynamo.Simulation;
+using Dynamo.Simulation.Tables;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -13,7 +14,7 @@ internal static class PaperCommand
 
     private static readonly string Details = $"""
         Experiments:
-        {string.Join('\n', PaperExperiment.All.Select(static e => $"  {e.Name,-7} {e.Sentence}"))}
+        {string.Join('\n', Simulations.Experiments.Select(static e => $"  {e.Name,-7} {e.Sentence}"))}
 
         The experiments use the real coordinators, replicas and placement, in virtual time where they need 200 nodes or
         specific latencies. The same seed gives the same results. Each writes NAME.csv and NAME.svg to --out.
@@ -30,7 +31,8 @@ internal static class PaperCommand
 
     private static readonly Argument<string> Name = new("experiment")
     {
-        Description = $"{string.Join(", ", PaperExperiment.All.Select(static e => e.Name))}, or {Everything}.",
+        Description = $"{string.Join(", ", Simulations.Experiments.Select(static e => e.Name))}, "
+            + $"or {Everything} for those from the papers.",
     };
 
     private static readonly Option<string> Out = new("--out")
@@ -54,7 +56,7 @@ internal static class PaperCommand
             var name = parse.GetValue(Name)!;
             var experiments = name == Everything
                 ? PaperExperiment.All
-                : [PaperExperiment.Find(name) ?? throw UnknownExperiment(name)];
+                : [Simulations.FindExperiment(name) ?? throw UnknownExperiment(name)];
             var holds = true;
             foreach (var experiment in experiments)
             {

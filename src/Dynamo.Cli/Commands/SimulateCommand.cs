@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Dynamo.Simulation;
+using Dynamo.Simulation.Tables;
 
 namespace Dynamo.Cli.Commands;
 
@@ -74,7 +75,7 @@ internal static class SimulateCommand
 
     private static readonly Option<string?> Profile = new("--profile")
     {
-        Description = $"The fault profile: {string.Join(' ', FaultProfile.All.Select(static p => p.Name))}. "
+        Description = $"The fault profile: {string.Join(' ', Simulations.Profiles.Select(static p => p.Name))}. "
             + "Default: swarm, or the mutant's own profile.",
         HelpName = "NAME",
     };
@@ -91,7 +92,7 @@ internal static class SimulateCommand
 
     private static int ListBugs(Terminal terminal, bool asJson)
     {
-        var mutants = PlantedBug.All.Select(static bug => new { bug.Name, bug.Profile, Description = bug.Sentence });
+        var mutants = Simulations.Bugs.Select(static bug => new { bug.Name, bug.Profile, Description = bug.Sentence });
         if (asJson) terminal.Json(new { Mutants = mutants });
         else foreach (var bug in mutants) terminal.Text.WriteLine($"{bug.Name,-24} {bug.Profile,-12} {bug.Description}");
         return ExitCode.Success;
@@ -100,11 +101,13 @@ internal static class SimulateCommand
     private static int Run(Terminal terminal, ParseResult parse)
     {
         var bug = parse.GetValue(Bug) is { } name
-            ? PlantedBug.Find(name) ?? throw UsageError($"There is no mutant {name}; --mutants lists them.")
+            ? Simulations.FindBug(name) ?? throw UsageError($"There is no mutant {name}; --mutants lists them.")
             : null;
         var wanted = parse.GetValue(Profile) ?? bug?.Profile ?? "swarm";
-        var profile = FaultProfile.Find(wanted)
+        var profile = Simulations.FindProfile(wanted)
             ?? throw UsageError($"There is no profile {wanted}; --help lists them.");
+        if (bug?.Profile == Simulations.Tables && profile.Name != bug.Profile)
+            throw UsageError($"The mutant {bug.Name} needs the profile {bug.Profile}.");
         if (parse.GetValue(Nodes) is < 3 or > 1000) throw UsageError("There must be 3 to 1000 nodes.");
         if (parse.GetValue(Ops) is < 1) throw UsageError("There must be at least one operation.");
         if (parse.GetValue(Seeds) < 1) throw UsageError("There must be at least one seed.");
@@ -112,7 +115,7 @@ internal static class SimulateCommand
         if (parse.GetValue(RoundTrip) is < 0 or > 10_000) throw UsageError("--round-trip must be 0 to 10000 milliseconds.");
         var first = parse.GetValue(Seed);
         SimulationEnvironment Draw(ulong seed) =>
-            SimulationEnvironment.Draw(seed, profile, parse.GetValue(Nodes), parse.GetValue(Ops)) with
+            Simulations.Generate(seed, profile, parse.GetValue(Nodes), parse.GetValue(Ops)) with
             {
                 LongValues = parse.GetValue(LongValues), RoundTrip = TimeSpan.FromMilliseconds(parse.GetValue(RoundTrip)),
             };
@@ -127,7 +130,7 @@ internal static class SimulateCommand
     private static int RunUntilDetected(Terminal terminal, ulong first, Func<ulong, SimulationEnvironment> generate, PlantedBug bug)
     {
         for (var seed = first; seed < first + SeedsForMutant; seed++)
-            if (SimulationRun.CarryOut(generate(seed), bug.Name).ExitCode != SimulationReport.Clean)
+            if (Simulations.Run(generate(seed), bug.Name).ExitCode != SimulationReport.Clean)
                 return RunOne(terminal, generate(seed), bug, trace: false);
         terminal.Text.WriteLine($"{bug.Name} was not caught by the seeds {first} to {first + SeedsForMutant - 1}.");
         return ExitCode.Success;
@@ -138,9 +141,11 @@ internal static class SimulateCommand
         if (!trace)
             foreach (var line in environment.Describe()) terminal.Text.WriteLine(line);
         using var traceWriter = trace ? new StreamWriter(Console.OpenStandardOutput(), bufferSize: 1 << 16) : null;
-        var report = SimulationRun.CarryOut(environment, bug?.Name, traceWriter);
+        var report = Simulations.Run(environment, bug?.Name, traceWriter);
         traceWriter?.Flush();
         foreach (var finding in report.Findings) terminal.Text.WriteLine(finding);
+        foreach (var (limit, message) in report.ExpectedFindings)
+            terminal.Text.WriteLine($"expected, because {limit}: {message}");
         if (report.LostToLastWriteWins is { } lost)
             terminal.Text.WriteLine(
                 $"last-write-wins: {lost} of {report.AcknowledgedByLastWriteWins} acknowledged adds are lost; "
@@ -158,7 +163,7 @@ internal static class SimulateCommand
         var batch = new SimulationBatch(first);
         for (var i = 0; i < count; i++)
         {
-            var report = SimulationRun.CarryOut(generate(first + (ulong)i), bug?.Name);
+            var report = Simulations.Run(generate(first + (ulong)i), bug?.Name);
             batch.Add(report);
             if (report.ExitCode == SimulationReport.Clean) continue;
             terminal.Text.WriteLine($"seed {report.Environment.Seed}: exit {report.ExitCode}");
