@@ -93,11 +93,3 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
         return 2 * _fault.Down.Count(node => owners.Contains(node.Name)) < owners.Length;
     }
 }
-
-/// <summary>The limits of availability whose failures are expected findings.</summary>
-internal static class KnownLimits
-{
-    public const string MovingGroups = "a group that gains two voters serves no range until they have copied it";
-    public const string StalledLog = "an item accepts few writes while its log is stalled";
-    public const string TransactionRecord = "a transaction's record can be in a group without a majority";
-}
