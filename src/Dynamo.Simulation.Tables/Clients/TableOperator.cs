@@ -136,7 +136,7 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
     }
 
     private async Task<JsonElement> Describe() =>
-        (await cluster.Insist("DescribeTable", _requests.Table())).Body.GetProperty("Table");
+        (await cluster.Insist("DescribeTable", _requests.Table())).Body.GetProperty(nameof(Table));
 
     private async Task<Lifetime> TurnOn(string operation, object request)
     {

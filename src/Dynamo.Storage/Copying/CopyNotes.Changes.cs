@@ -6,7 +6,7 @@ namespace Dynamo.Storage;
 /// <param name="Reports">The number of times that it was reported, which reveals a report during its copy.</param>
 internal sealed record ChangedKey(long Position, byte[] Key, long Reports);
 
-// The queues of changed keys for 'dynamo copy --follow', one per table. Times are Unix seconds.
+// The queues of changed keys for a copy with --follow, one per table. Times are Unix seconds.
 internal sealed partial class CopyNotes
 {
     /// <summary>Creates the queues, and locks the file against other processes until it is closed.</summary>

@@ -165,8 +165,10 @@ public sealed class TableStreamTests : TableCopyFixture
         using var source = BackupSource.Open(backups, allowStale: false);
         using var stores = BackupStores.Open([Path.Combine(backups, "node1")], members: null, allowStale: false);
         var table = (await new StoredTables(source).Describe(Orders, default))!;
-        return stores.Partitions.SelectMany(partition => stores.ScanKeys(partition, table.Bucket, null, 100_000))
-            .Any(row => !row.IsDeleted && stores.Find(row.Key, out _) is { IsEmpty: false, IsDeleted: true });
+        using var rows = BackupMetadata.Open(Path.Combine(backups, "node1"), keyFile: null);
+        return stores.Partitions.Any(partition => stores.ScanKeys(partition, table.Bucket, null, 100_000).Any(row =>
+            rows.Read(store => store.Record(partition, row.Key, longerThan: null, longest: 0, out _)).Stored
+                is { Record: { IsDeleted: true, Changes.IsEmpty: false } }));
     }
 
     private static List<string> Changes(string lines) =>
