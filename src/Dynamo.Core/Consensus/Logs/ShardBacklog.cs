@@ -49,7 +49,7 @@ internal sealed class ShardBacklog(LogShard shard, NodeSettings settings)
     public bool IsQueued(Instant storedAt, Instant now) =>
         _successes == 0 && IsAdvancing(now) && storedAt + settings.ReplicaTimeout > _newestCleared;
 
-    /// <summary>Returns whether writes must wait, because the publisher is far behind and still losing ground.</summary>
+    /// <summary>Returns whether writes must wait, because the publisher is far behind and losing ground.</summary>
     /// <remarks>A stalled log delays no write, nor does one that is catching up after a stall.</remarks>
     public bool IsFull(Instant now) => Rows >= _maxRows && IsAdvancing(now);
 
