@@ -20,6 +20,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     // The former members on which lost groups depend.
     private readonly SortedSet<NodeId> _removedVoters = [];
     private readonly Dictionary<(Kind Kind, string Type, NodeId Node), int> _groupCounts = [];
+    private readonly List<GroupOutage> _outages = [];
 
     /// <summary>The members that have failed to respond to some request of the survey.</summary>
     public SortedSet<NodeId> Unknown { get; } = [];
@@ -45,6 +46,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             return;
         }
 
+        _outages.Add(new GroupOutage(
+            type.Name, partition, [.. group.Latest.Nodes.Where(Unknown.Contains)],
+            group.Latest.Majority - group.Latest.Nodes.Count(group.IsHeldBy)));
         if (isLost) _removedVoters.UnionWith(group.Latest.Nodes.Union(group.Latest.Sources).Intersect(view.Departed));
 
         // Without a majority's word, a member that has not responded may know a later configuration. A loss is then
@@ -66,6 +70,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         return new SafetyReport(members, [.. problems], [.. _unconfirmed])
         {
             UncheckedFounder = isUnchecked ? founder : default,
+            Outages = [.. _outages],
         };
     }
 

@@ -27,6 +27,9 @@ internal sealed record SafetyReport(
     /// <summary>The only initial member if it could not report whether it has contacts, otherwise none.</summary>
     public NodeId UncheckedFounder { get; init; }
 
+    /// <summary>The groups that have no active majority.</summary>
+    public ImmutableArray<GroupOutage> Outages { get; init; } = [];
+
     public override bool IsSuccess => true;
 
     public override string Sentence =>
@@ -106,3 +109,10 @@ internal enum SafetyProblemKind
     /// <summary>Some data has too few replicas to spare one, however long the operator waits.</summary>
     NoRedundancy,
 }
+
+/// <summary>A group without an active majority.</summary>
+/// <param name="Type">The consistent bucket type.</param>
+/// <param name="Partition">The partition.</param>
+/// <param name="Down">The voters that have not responded.</param>
+/// <param name="Missing">The number of further active voters that a majority needs.</param>
+internal sealed record GroupOutage(string Type, PartitionId Partition, ImmutableArray<NodeId> Down, int Missing);
