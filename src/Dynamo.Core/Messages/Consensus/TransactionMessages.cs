@@ -31,7 +31,23 @@ internal sealed record RangeCheck(RequestId Id, Key Partition, int Epoch, SortRa
 /// <param name="Result">The result.</param>
 /// <param name="Rows">The voter's keys and ballots, in the range's direction, if they differ.</param>
 internal sealed record RangeCheckReply(RequestId Id, RangeCheckResult Result, ImmutableArray<RowEntry> Rows)
-    : Message, IConsensusResponse;
+    : Message, IConsensusResponse
+{
+    public RowCoverage Coverage { get; init; }
+}
+
+/// <summary>The extent to which a node has the keys of earlier epochs.</summary>
+internal enum RowCoverage
+{
+    /// <summary>Enough such nodes have them together. Below protocol level 9, active voters report this too.</summary>
+    Source,
+
+    /// <summary>The node is an active voter, and has them all.</summary>
+    Complete,
+
+    /// <summary>The node is a new voter, and is certain to have only what it has accepted in this epoch.</summary>
+    Partial,
+}
 
 /// <summary>The results of a <see cref="RangeCheck"/>.</summary>
 internal enum RangeCheckResult
@@ -44,7 +60,7 @@ internal enum RangeCheckResult
     /// <summary>The rows differ, and only the first ones are listed.</summary>
     Truncated,
 
-    /// <summary>The node is not an active voter of the epoch, or its store is failing.</summary>
+    /// <summary>The node is neither a voter nor a source of the epoch, or its store is failing.</summary>
     Abstained,
 }
 
