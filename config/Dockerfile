@@ -13,7 +13,10 @@
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-RUN dotnet publish src/Dynamo.Node -c Release -o /app && dotnet publish src/Dynamo.Cli -c Release -o /app
+# Precompiled code lets a restarted node serve without first waiting for the JIT compiler.
+ARG PUBLISH="--use-current-runtime --no-self-contained -p:PublishReadyToRun=true -p:PackAsTool=false"
+RUN dotnet publish src/Dynamo.Node -c Release -o /app $PUBLISH \
+  && dotnet publish src/Dynamo.Cli -c Release -o /app $PUBLISH
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 WORKDIR /app

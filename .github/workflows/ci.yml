@@ -19,7 +19,7 @@ jobs:
         include:
           - name: default
             os: ubuntu-latest
-            command: ./build.sh test
+            command: .ci/as-root ./build.sh test
           - name: analyzers
             os: ubuntu-latest
             command: .ci/run format && dotnet build -c Release
@@ -28,11 +28,11 @@ jobs:
             command: ./build.sh test --long --filter 'FullyQualifiedName~Dynamo.Simulation'
           - name: packages
             os: ubuntu-latest
-            command: ./build.sh test --long --filter 'FullyQualifiedName~Dynamo.Packages'
+            command: .ci/as-root ./build.sh test --long --filter 'FullyQualifiedName~Dynamo.Packages'
           - name: clusters
             os: ubuntu-latest
             command: >-
-              RunAnalyzers=true ./build.sh test --long
+              RunAnalyzers=true .ci/as-root ./build.sh test --long
               --filter 'FullyQualifiedName!~Dynamo.Simulation&FullyQualifiedName!~Dynamo.Packages'
           - name: windows
             os: windows-latest

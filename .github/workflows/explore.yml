@@ -26,3 +26,23 @@ jobs:
         with:
           name: explore-log
           path: explore.log
+
+  chaos:
+    name: chaos ${{ matrix.options }}
+    strategy:
+      fail-fast: false
+      matrix:
+        options: ['', --linked, --consistent, --transactions, --dynamodb, --journal]
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - run: .ci/as-root ./build.sh chaos --minutes 5 ${{ matrix.options }}
+      - if: ${{ failure() }}
+        uses: actions/upload-artifact@v4
+        with:
+          name: chaos${{ matrix.options }}
+          path: artifacts/chaos
