@@ -15,9 +15,10 @@ internal static class ProgramLauncher
         if (args.Any(static a => a is "--help" or "-h" or "-?")) programs = [];
         string[] projects = [project, .. programs.Select(static program => program.Project)];
         List<string> arguments;
+        using (var compiler = new CompilerServer())
         using (var progress = new BuildProgress(projects))
         {
-            var build = ProjectBuild.Programs(projects, progress);
+            var build = ProjectBuild.Programs(projects, compiler, progress);
             if (!build.Succeeded) return Fail(build);
             arguments = [progress.PathOf(project), .. args];
             foreach (var (option, path) in programs) arguments.AddRange([option, progress.PathOf(path)]);

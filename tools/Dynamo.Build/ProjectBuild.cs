@@ -27,7 +27,7 @@ internal static partial class ProjectBuild
     /// <remarks>
     /// Analyzers take half of the build time and are skipped. The next build that runs them compiles everything again.
     /// </remarks>
-    public static DotNetRun Programs(IEnumerable<string> projects, BuildProgress progress)
+    public static DotNetRun Programs(IEnumerable<string> projects, CompilerServer compiler, BuildProgress progress)
     {
         var filter = Path.Combine(Repository.Artifacts("build"), $"programs-{Environment.ProcessId}.slnf");
         var solution = new JsonObject
@@ -39,8 +39,7 @@ internal static partial class ProjectBuild
         try
         {
             return DotNet.Run(
-                Limit, progress.OnLine,
-                "build", filter, "-c", Repository.Configuration, "-p:RunAnalyzers=false", "-v:minimal", "-tl:off", "-nologo");
+                Limit, progress.OnLine, ["build", filter, .. Options, .. compiler.Options, "-p:RunAnalyzers=false"]);
         }
         finally
         {

@@ -18,10 +18,6 @@ internal static class TestVerb
         "Dynamo.Embedded.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
     ];
 
-    // Most programs here run for seconds, much of it in the JIT compiler; these settings reduce that overhead.
-    private static readonly (string Name, string Value)[] JitSettings =
-        [("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "200")];
-
     // Tests of real nodes time out if more projects than this compete for two cores.
     private const int ParallelProjects = 2;
 
@@ -35,8 +31,6 @@ internal static class TestVerb
             return 2;
         }
 
-        foreach (var (name, value) in JitSettings)
-            Environment.SetEnvironmentVariable(name, Environment.GetEnvironmentVariable(name) ?? value);
         var (total, longTests, clock) = (new Tally(), LongTests.Load(), Stopwatch.StartNew());
         var analyzers = options.RunsAnalyzers || Environment.GetEnvironmentVariable("RunAnalyzers") == "true";
         var tests = Build(total, project => options.Includes(project.Name, longTests), analyzers);
