@@ -6,7 +6,7 @@ namespace Dynamo.Telemetry;
 /// <summary>Latency histograms of a node's DynamoDB API calls, by table, operation and outcome. Thread-safe.</summary>
 /// <remarks>
 /// Clients choose table names, so the number of tables with their own histograms is limited. A table that has been idle
-/// for an hour, such as a deleted one, gives up its place when another needs it.
+/// for an hour gives up its place when another needs it.
 /// </remarks>
 internal sealed class DynamoDbCalls(TimeProvider time)
 {
@@ -16,6 +16,10 @@ internal sealed class DynamoDbCalls(TimeProvider time)
     public const string OtherTables = "(other)";
 
     private static readonly TimeSpan IdleLifetime = TimeSpan.FromHours(1);
+
+    // Enough for most scrapers to see the last calls of a deleted table.
+    private static readonly TimeSpan DeletedLifetime = TimeSpan.FromSeconds(30);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Series> _tables = [];
     private readonly Series _noTable = new(""), _otherTables = new(OtherTables);
@@ -38,6 +42,18 @@ internal sealed class DynamoDbCalls(TimeProvider time)
     public void RecordThrottled(string table)
     {
         lock (_lock) SeriesOf(new DynamoDbCall { Table = table, TableExists = true }).Throttled++;
+    }
+
+    /// <summary>Removes the series of deleted tables.</summary>
+    /// <param name="existing">The names of the tables in the catalog.</param>
+    /// <param name="listedAt">A timestamp from before the catalog was read.</param>
+    public void RemoveDeleted(IEnumerable<string> existing, long listedAt)
+    {
+        var names = existing.ToHashSet();
+        lock (_lock)
+            foreach (var (name, series) in _tables)
+                if (!names.Contains(name) && time.GetElapsedTime(series.UsedAt, listedAt) >= DeletedLifetime)
+                    _tables.Remove(name);
     }
 
     /// <summary>Returns the number of throttled calls of each table.</summary>

@@ -49,7 +49,7 @@ public sealed class NodeTelemetry : IDisposable
         _events = new EventWatch(Node, Say, options.Time);
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
-        Tables = new TableDirectory(options.Time);
+        Tables = new TableDirectory(options.Time, _dynamoDbCalls);
         TableMailbox = new TableMailbox(
             options.Time, (ulong)Random.Shared.NextInt64(), (to, message) => SendToPeer(to, message));
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));

@@ -4,7 +4,7 @@ namespace Dynamo.Telemetry;
 
 /// <summary>The DynamoDB tables of the cluster, for one node's status, console and gauges. It is thread-safe.</summary>
 /// <remarks>The catalog is read only on demand, so a node that is not being monitored sends nothing.</remarks>
-internal sealed class TableDirectory(TimeProvider time)
+internal sealed class TableDirectory(TimeProvider time, DynamoDbCalls? calls = null)
 {
     private static readonly TimeSpan GaugeLifetime = TimeSpan.FromSeconds(5);
 
@@ -42,7 +42,9 @@ internal sealed class TableDirectory(TimeProvider time)
             if (kept is null) _historiesReadAt = _refreshedAt;
             return _refresh = Task.Run(async () =>
             {
+                var startedAt = time.GetTimestamp();
                 var listing = await Read(withHistories: kept is null).ConfigureAwait(false);
+                if (listing.Error is null) calls?.RemoveDeleted(listing.Tables.Select(static t => t.Name), startedAt);
                 _recent = listing with { Histories = kept ?? listing.Histories };
             });
         }
@@ -56,6 +58,9 @@ internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string?
 {
     /// <summary>The histories by table name, including those of deleted tables; null if they were not read.</summary>
     public ImmutableSortedDictionary<string, HistorySummary>? Histories { get; init; }
+
+    /// <summary>The background tasks of the whole cluster.</summary>
+    public ImmutableArray<TaskSummary> Tasks { get; init; } = [];
 
     /// <summary>The histories whose names no table has any more.</summary>
     public IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
@@ -83,4 +88,11 @@ internal sealed record TableSummary(
     ImmutableArray<IndexSummary> Indexes);
 
 /// <summary>A secondary index of a <see cref="TableSummary"/>.</summary>
-internal sealed record IndexSummary(string Name, bool IsLocal, bool IsBackfilling);
+internal sealed record IndexSummary(string Name, bool IsLocal, bool IsBackfilling)
+{
+    /// <summary>"colocated", "converting" or "partitioned".</summary>
+    public string Kind { get; init; } = "colocated";
+
+    /// <summary>The share of the items under the most frequent partition key, or null if no key is hot.</summary>
+    public double? HotKeyShare { get; init; }
+}
