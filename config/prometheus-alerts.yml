@@ -100,10 +100,10 @@ groups:
           summary: "Storage on {{ $labels.instance }} is slow."
           runbook: docs/operations/alerts.md#alert-storage-slow
       - alert: DynamoDiskFull
-        # Both branches return the current free space as the value. The 1h trend ignores a bulk load that has finished,
-        # and the offset ignores the initial load of a new node.
+        # All branches return the current free space as the value. The 1h trend ignores a bulk load that has finished,
+        # and the offset ignores the initial load of a new node. Reusable space counts as free, except for the logs.
         expr: >-
-          dynamo_storage_disk_free_bytes < 5e9 or (dynamo_storage_disk_free_bytes and predict_linear(dynamo_storage_disk_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_disk_free_bytes[1h], 86400) < 0 and dynamo_storage_disk_free_bytes offset 5h)
+          dynamo_storage_disk_free_bytes < 256 * 1024 * 1024 or (dynamo_storage_disk_free_bytes < 5e9 unless dynamo_storage_disk_free_bytes + dynamo_storage_reusable_bytes >= 5e9) or (dynamo_storage_disk_free_bytes and predict_linear(dynamo_storage_disk_free_bytes[6h], 86400) < 0 and predict_linear(dynamo_storage_disk_free_bytes[1h], 86400) < 0 and dynamo_storage_disk_free_bytes offset 5h)
         for: 15m
         labels:
           severity: warning

@@ -25,12 +25,13 @@ public static class CompactedStore
         if (!File.Exists(files.Path)) throw new StorageOpenException($"The folder {folder} holds no store.");
         EngineMarker.ThrowIfPresent(folder);
         using var held = FolderLock.Take(folder);
+        StoreSalvage.ThrowIfUnfinished(folder);
         var key = files.Unlock(OperatorKeys.Read(keyFile));
         var path = files.DatabaseFor(key);
         var draft = files.Path + DraftSuffix;
         try
         {
-            File.Delete(draft);
+            DeleteDraft(folder);
             PrivateFiles.TryCreateEmpty(draft);
             Copy(path, draft, key);
             var before = new FileInfo(path).Length;
@@ -48,14 +49,23 @@ public static class CompactedStore
         }
         finally
         {
-            if (File.Exists(draft)) File.Delete(draft);
+            DeleteDraft(folder);
         }
+    }
+
+    /// <summary>Deletes the files of an unfinished compaction. The caller must hold the directory's lock.</summary>
+    internal static void DeleteDraft(string folder)
+    {
+        foreach (var file in Directory.GetFiles(folder, $"{SqliteEngine.FileName}{DraftSuffix}*")) File.Delete(file);
     }
 
     private static void Copy(string path, string draft, DataKey? key)
     {
+        var watermark = WatermarkFile.ReadBeforeOpen(path);
         using (var store = Connection.Open(path, key, readOnly: false))
         {
+            // The checkpoint below would destroy what a salvage can still read from a damaged log.
+            WalCheck.Run(store, path, key, watermark);
             Schema.CheckOwner(store, path);
             // Checkpoint and delete the log, which would otherwise be applied to the copy.
             store.Execute("PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");

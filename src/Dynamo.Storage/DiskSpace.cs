@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -20,6 +21,25 @@ public static class DiskSpace
     /// <summary>Returns whether an engine has reached its reserve.</summary>
     internal static bool IsLow(IStorageEngine engine) => (engine as IDiskReserve)?.MeasureHeadroom() < 0;
 
+    /// <summary>Returns the free bytes inside a store at its last checkpoint, or 0 if it is encrypted.</summary>
+    /// <remarks>The store's own process must not call this, because closing the file releases SQLite's locks.</remarks>
+    internal static long ReusableIn(string folder)
+    {
+        const int PageSizeAt = 16, FreePagesAt = 36;
+        try
+        {
+            using var file = File.OpenHandle(Path.Combine(folder, SqliteEngine.FileName), share: FileShare.ReadWrite);
+            Span<byte> header = stackalloc byte[FreePagesAt + sizeof(uint)];
+            if (RandomAccess.Read(file, header, 0) < header.Length || !header.StartsWith("SQLite format 3"u8)) return 0;
+            return (long)BinaryPrimitives.ReadUInt16BigEndian(header[PageSizeAt..])
+                * BinaryPrimitives.ReadUInt32BigEndian(header[FreePagesAt..]);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
+
     private static long? Measure(string folder, Func<DriveInfo, long> quantity)
     {
         try
@@ -41,7 +61,7 @@ public static class DiskSpace
         SizeOf(database) + SizeOf(database + "-wal") + SizeOf(database + "-shm") + RedoFile.PathsOf(database).Sum(SizeOf);
 
     // The log exists only while a connection is open.
-    private static long SizeOf(string file)
+    internal static long SizeOf(string file)
     {
         try
         {

@@ -128,6 +128,8 @@ public static class MetricCatalogue
             static node => [new Sample(node.Store.RowCacheHits, "result", "hit"), new Sample(node.Store.RowCacheMisses, "result", "miss")]),
         Gauge("dynamo_storage_row_cache_bytes", "Bytes of the records that the store keeps in memory.", static node => node.Store.RowCacheBytes, "By"),
         Gauge("dynamo_storage_disk_bytes", "Bytes of the store's files.", static node => node.Store.DiskBytes, "By"),
+        Gauge("dynamo_storage_reusable_bytes", "Free bytes inside the store's files.",
+            static node => node.Store.ReusableBytes, "By"),
         Gauge("dynamo_storage_keys_to_migrate", "Keys that the data format migration has yet to scan.", static node => node.Store.KeysToMigrate),
         new("dynamo_storage_disk_free_bytes", MetricKind.Gauge, "By", "Free bytes on the store's disk.",
             static node => node.Store.FreeBytes is { } free ? [new Sample(free)] : []),

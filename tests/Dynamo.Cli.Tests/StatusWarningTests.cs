@@ -35,6 +35,22 @@ public sealed class StatusWarningTests : IDisposable
         Assert.Equal("warn", Assert.Single(findings, static finding => finding.What == "versions").Level);
     }
 
+    [Theory]
+    [InlineData(1000, 0, 1, "node2 has 1000 MiB of disk left. ")]
+    [InlineData(1000, 5000, 0, "Reusable space inside the stores: 5000 of 8192 MiB on node2.")]
+    [InlineData(100, 5000, 1, "100 MiB of disk left, and 5000 MiB inside the store can be reused.")]
+    public async Task Reusable_space_counts_as_free_while_the_logs_have_room(
+        long freeMiB, long reusableMiB, int exitCode, string text)
+    {
+        var (status, _) = await Inspect(Level6, Level6[..^1] + $$"""
+            ,"name":"node2","storage":
+            {"disk_bytes":{{8L << 30}},"disk_free_bytes":{{freeMiB << 20}},"reusable_bytes":{{reusableMiB << 20}} } }
+            """);
+
+        Assert.Equal(exitCode, status.ExitCode);
+        Assert.Contains(text, status.Text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_uniform_cluster_shows_its_version_and_the_level_in_use()
     {

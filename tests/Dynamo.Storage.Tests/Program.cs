@@ -1,6 +1,9 @@
 using Dynamo.Storage;
 using Dynamo.Storage.Tests;
 
+// The child process of CompactedStoreTests: compacts a store until it is killed.
+while (args is [var folder, "compact"]) CompactedStore.Write(folder);
+
 // The child process of SqliteReopenTests: writes until it is killed, and prints each write that became durable.
 // The redo log is small, so that the kill may also interrupt a flush.
 using var engine = SqliteEngine.Open(new SqliteOptions { Folder = args[0], RedoLogBytes = 800 << 10 });

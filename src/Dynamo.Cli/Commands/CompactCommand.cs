@@ -8,8 +8,9 @@ internal static class CompactCommand
     private const string Summary = "Reclaim the disk space that deletes have freed in the store of a stopped node.";
 
     private const string Details = """
-        A node reuses the space of deleted keys, but store.db never shrinks. After a large delete, stop the node, run this
-        command as the node's user, and start the node. The other nodes keep hints for the writes it misses.
+        A node reuses the space of deleted keys, but store.db never shrinks; 'dynamo status' shows how much is free.
+        On one node at a time, run 'dynamo wait safe-to-stop', stop the node, run this command as the node's user, and
+        start the node. The store stays intact if the command is interrupted.
 
         The command rewrites store.db, so it needs as much free space as the live data takes. If the disk has less, start
         the node with an empty data directory and let it refill (docs/operations/backup-restore.md).

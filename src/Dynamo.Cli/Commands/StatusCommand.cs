@@ -118,6 +118,7 @@ internal static class StatusCommand
         foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
             terminal.Text.WriteLine(transactions);
+        if (DiskNotes.Reusable(rows.Select(static row => row.Report)) is { } space) terminal.Text.WriteLine(space);
         foreach (var line in tables.Lines()) terminal.Text.WriteLine(line);
         if (EncryptionChecks.OfCluster(rows.Select(static row => (row.Member.Name, row.Report))) is { } encryption)
             terminal.Text.WriteLine($"{encryption.Sentence} {encryption.Advice}".TrimEnd());
@@ -169,8 +170,6 @@ internal static class StatusCommand
 /// <summary>Derives problems and their remedies from the nodes' status reports.</summary>
 internal static class StatusActions
 {
-    private const long LowFreeBytes = 2L << 30;
-
     /// <summary>Returns the actions to take, most urgent first; empty if the cluster is healthy.</summary>
     /// <param name="cluster">The cluster as one node sees it.</param>
     /// <param name="rows">Each member, with its status report or the error that prevented one.</param>
@@ -207,11 +206,7 @@ internal static class StatusActions
             {
                 if (Text(storage["error"]) is { Length: > 0 } error)
                     actions.Add($"{member.Name} cannot use its storage: {error} Free up or replace its disk; the other replicas keep the writes that it misses.");
-                if (storage["reserve_reached"] is not null)
-                    actions.Add($"{member.Name} has reached its disk reserve, so writes that need it are rejected. "
-                        + "Delete data or table history, or enlarge the disk; see docs/operations/disk-space.md.");
-                else if (Number(storage["disk_free_bytes"]) is { } free && free < LowFreeBytes)
-                    actions.Add($"{member.Name} has {free >> 20} MiB of disk left. Enlarge the disk, or add a node.");
+                if (DiskNotes.Action(member.Name, storage) is { } disk) actions.Add(disk);
             }
 
             if (Text(report["absence"]) is { Length: > 0 } reason && reason != cluster.Membership?.Absence && !skewWarnings.Contains(reason))

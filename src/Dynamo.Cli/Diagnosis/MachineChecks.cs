@@ -115,9 +115,11 @@ internal static class MachineChecks
         else yield return Finding.Ok("data folder", lines.Length > 0 ? $"{path} belongs to {node}." : $"{path} is new.");
         yield return Flush(path);
         if (DiskSpace.Free(path) is not { } free) yield break;
-        var message = $"{free >> 20} MiB are free.";
-        yield return free < MinFreeBytes ? Finding.Fail("disk", message, "A node needs at least 1 GiB.")
-            : free < LowFreeBytes ? Finding.Warn("disk", message, "Allow twice the size of the data, for backups and the write-ahead log.")
+        var reusable = DiskSpace.ReusableIn(path);
+        var usable = DiskNotes.Usable(free, reusable);
+        var message = $"{free >> 20} MiB are free{DiskNotes.AndReusable(reusable)}.";
+        yield return usable < MinFreeBytes ? Finding.Fail("disk", message, "A node needs at least 1 GiB.")
+            : usable < LowFreeBytes ? Finding.Warn("disk", message, "Allow twice the size of the data, for backups and the write-ahead log.")
             : Finding.Ok("disk", message);
     }
 

@@ -235,8 +235,8 @@ public sealed class ReplicaTrees(
         var bytes = 0L;
         foreach (var (key, stored) in page)
         {
-            if ((!_isVerifying && _corrupt.Contains(key)) || IsConsistent(key, stored.Record)) continue;
             bytes += stored.Record.BodyBytes;
+            if ((!_isVerifying && _corrupt.Contains(key)) || IsConsistent(key, stored.Record)) continue;
             TreeOf(key).Change(key, Record.Empty, stored.Record);
             _onRowScanned(key, stored.Record, now);
         }

@@ -15,10 +15,13 @@ internal sealed class BackupThrottle(long bytesPerSecond, Func<double> share)
     /// <summary>Counts bytes that were read, and returns the time to wait before reading more, or zero.</summary>
     /// <param name="bytes">The number of bytes since the last call.</param>
     /// <param name="elapsed">The time since the backup started.</param>
-    public TimeSpan PauseAfter(long bytes, TimeSpan elapsed)
+    /// <param name="logPressure">The result of <see cref="ILiveImage.MeasureLogPressure"/>.</param>
+    public TimeSpan PauseAfter(long bytes, TimeSpan elapsed, double logPressure = 0)
     {
+        // The write-ahead log grows until the backup ends, so waiting would now harm clients more than reading does.
+        if (logPressure >= 1) return TimeSpan.Zero;
         if (_due < elapsed - MaxCredit) _due = elapsed - MaxCredit;
-        _due += TimeSpan.FromSeconds(bytes / Math.Max(1, bytesPerSecond * share()));
+        _due += TimeSpan.FromSeconds(bytes / Math.Max(1, bytesPerSecond * Math.Max(share(), logPressure)));
         return _due - elapsed >= MinPause ? _due - elapsed : TimeSpan.Zero;
     }
 }

@@ -101,6 +101,9 @@ public sealed record StoreMeasures(
     /// <summary>The approximate number of keys that remain to be migrated from an older on-disk format.</summary>
     public long KeysToMigrate { get; init; }
 
+    /// <summary>The free space inside the store's files, which new data fills before they grow.</summary>
+    internal long ReusableBytes { get; init; }
+
     /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
     internal string? EncryptionKeyId { get; init; }
 

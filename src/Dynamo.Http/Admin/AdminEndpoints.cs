@@ -59,10 +59,17 @@ internal static class AdminEndpoints
             foreach (var (owner, count) in status.Hints) json.WriteNumber(owner, count);
             json.WriteEndObject();
             json.WriteNumber("exchanges", status.Counters.GetValueOrDefault(CounterNames.Exchanges));
+            var reading = ctx.Node.Reading();
             json.WriteStartObject("storage");
             json.WriteString("engine", status.Engine);
             json.WriteString("error", status.StorageError);
             if (status.DiskFree is { } free) json.WriteNumber("disk_free_bytes", free);
+            if (reading.Store.DiskBytes > 0)
+            {
+                json.WriteNumber("disk_bytes", reading.Store.DiskBytes);
+                json.WriteNumber("reusable_bytes", reading.Store.ReusableBytes);
+            }
+
             if (status.IsDiskLow) json.WriteBoolean("reserve_reached", true);
             if (status.EncryptionKeyId is { } keyId) json.WriteString("encryption_key_id", keyId);
             if (status.EncryptionWarning is { } warning) json.WriteString("encryption_warning", warning);
@@ -79,7 +86,6 @@ internal static class AdminEndpoints
             json.WriteString("store_id", status.Store.Id);
             json.WriteBoolean("refilling", status.Store.IsRefilling);
             if (OpenFiles.Limit is { } files) json.WriteNumber("max_open_files", files);
-            var reading = ctx.Node.Reading();
             json.WriteNumber("protocol_level", FormatLevel.Newest);
             json.WriteNumber("protocol_level_in_use", reading.ProtocolLevelInUse);
             if (reading.InvariantViolations > 0) json.WriteNumber("invariant_violations", reading.InvariantViolations);

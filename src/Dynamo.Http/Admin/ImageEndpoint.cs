@@ -74,7 +74,8 @@ internal static class ImageEndpoint
             var hashOffset = at / chunk * ImageWireFormat.HashBytes;
             var isKnown = hashOffset < knownHashes.Length && knownHashes.Span.Slice((int)hashOffset, ImageWireFormat.HashBytes).SequenceEqual(hash);
             if (isKnown) unchanged++;
-            var pause = throttle.PauseAfter(chunk, Stopwatch.GetElapsedTime(started));
+            var logPressure = (image as ILiveImage)?.MeasureLogPressure() ?? 0;
+            var pause = throttle.PauseAfter(chunk, Stopwatch.GetElapsedTime(started), logPressure);
             if (unchanged > 0 && (!isKnown || pause > TimeSpan.Zero || unchanged * chunk >= MaxUnchangedBytes))
             {
                 if (!await ChunkedWriter.Send(ctx, ImageWireFormat.Frame(ImageWireFormat.Unchanged, unchanged)).ConfigureAwait(false)) return false;

@@ -25,6 +25,7 @@ internal static class DatabaseCopy
         OpenStores.BeginSnapshot(from, source);
         using var to = Connection.Open(target, key, readOnly: false);
         using var copy = from.Handle.BackUpTo(to.Handle);
+        var log = new LogGrowth(source);
         var watch = Stopwatch.StartNew();
         while (copy.Step(StepPages) is var code && code != raw.SQLITE_DONE)
         {
@@ -34,7 +35,7 @@ internal static class DatabaseCopy
             var all = copy.Pages * pageBytes;
             var done = all - (copy.PagesLeft * pageBytes);
             progress(done, all);
-            cancel.WaitHandle.WaitOne(throttle.PauseAfter(StepPages * pageBytes, watch.Elapsed));
+            cancel.WaitHandle.WaitOne(throttle.PauseAfter(StepPages * pageBytes, watch.Elapsed, log.MeasurePressure()));
         }
     }
 }

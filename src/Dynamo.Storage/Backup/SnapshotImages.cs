@@ -118,7 +118,7 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
     }
 
     // It has its own buffer, because a retried download can overlap the one that it replaces.
-    private sealed class Reader(Image source, StoreImage description) : IStoreImage, IEncryptedImage
+    private sealed class Reader(Image source, StoreImage description) : IStoreImage, IEncryptedImage, ILiveImage
     {
         private byte[] _buffer = [];
 
@@ -135,6 +135,20 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
             if (_buffer.Length < count) _buffer = new byte[count];
             source.Read(at, _buffer.AsSpan(0, count));
             return _buffer.AsMemory(0, count);
+        }
+
+        public double MeasureLogPressure()
+        {
+            try
+            {
+                return description.MeasureLogPressure();
+            }
+            catch (StoreFailedException)
+            {
+                // The image outlives its readers, and would keep the log growing.
+                source.Dispose();
+                throw;
+            }
         }
 
         public void Dispose() => _buffer = [];

@@ -10,12 +10,13 @@ namespace Dynamo.Storage;
 /// Reads use SQLite's own file handles, because closing another handle would release its POSIX locks. The image of
 /// an encrypted database consists of its ciphertext, so a page that has not been written keeps its bytes.
 /// </remarks>
-internal sealed class StoreImage : IStoreImage, IEncryptedImage
+internal sealed class StoreImage : IStoreImage, IEncryptedImage, ILiveImage
 {
     private const int MaxReadBytes = 1 << 20;
 
     private readonly string _path;
     private readonly Connection _connection;
+    private readonly LogGrowth _growth;
     private readonly byte[] _buffer = new byte[MaxReadBytes];
     private readonly byte[] _logBuffer = new byte[LogPages.FrameHeaderBytes + (64 << 10)];
 
@@ -36,6 +37,7 @@ internal sealed class StoreImage : IStoreImage, IEncryptedImage
             _connection = Connection.Open(path, key, readOnly: true);
             // The image extends to the last commit in the write-ahead log, which can be later than the snapshot.
             OpenStores.BeginSnapshot(_connection, path, whileComplete: FindPages);
+            _growth = new LogGrowth(path);
         }
         catch (SqliteFailure fault)
         {
@@ -89,6 +91,8 @@ internal sealed class StoreImage : IStoreImage, IEncryptedImage
         while (!IsSameLog());
         Bytes = _pages is { Count: > 0 } pages ? pages.Count * pages.PageBytes : _fileBytes;
     }
+
+    public double MeasureLogPressure() => _growth.MeasurePressure();
 
     public void Dispose() => _connection.Dispose();
 

@@ -114,7 +114,7 @@ internal static class StoreEncryption
     private static void EncryptExisting(SqliteOptions options, EncryptedFiles files, DataKey key)
     {
         Settle(options with { DataKey = null });
-        File.Delete(files.Path + CompactedStore.DraftSuffix);
+        CompactedStore.DeleteDraft(options.Folder);
         foreach (var draft in DraftDirectories.SelectMany(name => Directory.GetDirectories(options.Folder, name)))
             Directory.Delete(draft, recursive: true);
         files.Encrypt(key, target => Copy(files.Path, null, target, key, options.FreeBytes));

@@ -6,9 +6,15 @@ namespace Dynamo.Storage;
 /// <summary>The stores that this process has open, for backups, which know a store only by its directory.</summary>
 internal static class OpenStores
 {
-    private static readonly ConcurrentDictionary<string, (Writer Writer, DataKey? Key)> Stores = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, (Writer Writer, SqliteOptions Options)> Stores =
+        new(StringComparer.Ordinal);
 
-    public static void Add(string database, Writer writer, DataKey? key) => Stores[Path.GetFullPath(database)] = (writer, key);
+    public static void Add(string database, Writer writer, SqliteOptions options) =>
+        Stores[Path.GetFullPath(database)] = (writer, options);
+
+    /// <summary>Returns the options of a database's store, or null if it is not open.</summary>
+    public static SqliteOptions? OptionsOf(string database) =>
+        Stores.TryGetValue(Path.GetFullPath(database), out var store) ? store.Options : null;
 
     public static void Remove(string database) => Stores.TryRemove(Path.GetFullPath(database), out _);
 
@@ -17,7 +23,7 @@ internal static class OpenStores
     public static DataKey? KeyOf(string folder)
     {
         var database = Path.GetFullPath(EncryptedFiles.In(folder).Encrypted);
-        return Stores.TryGetValue(database, out var store) ? store.Key
+        return Stores.TryGetValue(database, out var store) ? store.Options.DataKey
             : File.Exists(database) ? throw new StoreFailedException($"{database} is encrypted and not open.")
             : null;
     }

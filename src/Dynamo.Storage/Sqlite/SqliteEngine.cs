@@ -79,7 +79,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         _writer = new Writer(options, _overlay, transactions);
         _migrator = new FormatMigrator(_path, options, _writer, scanned);
         if (keyFile is not null) _rotation = new KeyRotation(keyFile, _key!, options);
-        OpenStores.Add(_path, _writer, _key);
+        OpenStores.Add(_path, _writer, options);
     }
 
     internal SqliteOptions Options { get; }
@@ -120,6 +120,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         try
         {
             StoreSalvage.ThrowIfUnfinished(options.Folder);
+            CompactedStore.DeleteDraft(options.Folder);
             options = options with { DataKey = StoreEncryption.Prepare(options, keyFile?.Current) };
             return new SqliteEngine(options, folderLock, keyFile);
         }
@@ -266,6 +267,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
             RowCacheHits = hits,
             RowCacheMisses = misses,
             RowCacheBytes = cached,
+            ReusableBytes = FreePageBytes(),
             KeysToMigrate = _migrator.KeysLeft,
             EncryptionKeyId = EncryptionKeyId,
         };
