@@ -17,6 +17,7 @@ internal static class ConsoleOperations
     {
         "Console.PutItem" => Put,
         "Console.DeleteItem" => Delete,
+        "Console.SkipToRecentRecords" => RecentRecords.Operation,
         _ => null,
     };
 

@@ -1,7 +1,7 @@
 // The activity panels of this node: hints, transfers, anti-entropy and storage.
 import { $, announce, bar, h, show } from "./dom.js";
 import { post } from "./api.js";
-import { count, plural } from "./format.js";
+import { bytes, count, plural } from "./format.js";
 import { named } from "./palette.js";
 
 let peakTransfers = 0;
@@ -58,6 +58,7 @@ async function startRepair(refresh) {
 export function drawLocalNode(node, stats) {
   show($("here"), h("dl", { class: "facts" },
     fact("Storage", node.storage.error ? h("span", { class: "chip bad" }, "failing") : h("span", { class: "chip good" }, "healthy"), node.storage.engine),
+    node.storage.disk_bytes && fact("Files", bytes(node.storage.disk_bytes), `${bytes(node.storage.reusable_bytes)} reusable`),
     fact("Runtime", node.runtime, `process ${node.pid}`),
     fact("Records", count(node.keys), `in ${plural(node.partitions, "partition")}`),
     fact("Tombstones", count(node.tombstones), `${plural(stats.keys_reaped_total ?? 0, "key")} reaped`),

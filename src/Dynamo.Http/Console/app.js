@@ -14,9 +14,10 @@ import { drawNodes, rows } from "./nodes.js";
 import { styleIndex } from "./palette.js";
 import { drawRing } from "./ring.js";
 import { addSafetyBanners, drawSafety } from "./safety.js";
-import { openTables, refreshTables } from "./tables.js";
+import { isOpenTable, openTables, refreshTables } from "./tables.js";
 import { drawTraffic } from "./traffic.js";
 import { drawTypes, listenForTypes } from "./types.js";
+import { mayDiscardEdits } from "./unsaved.js";
 
 const POLL_MS = 2000;
 const views = ["ring", "keys", "tables", "types", "membership"];
@@ -177,10 +178,15 @@ $("other-token").onclick = () => { $("token-wrong").textContent = ""; openDialog
 
 // event is undefined unless the user has navigated.
 function route(event) {
-  const [address, query = ""] = location.hash.slice(1).split(/\?(?=type=|prefix=)/);
+  const [address, query = ""] = location.hash.slice(1).split(location.hash.startsWith("#tables/") ? /\?(.*)/ : /\?(?=type=|prefix=)/);
   // The values stay percent-encoded.
   const { type = "", prefix = "" } = Object.fromEntries(query.split("&").map((pair) => pair.split("=")));
   const [view, bucket, key] = address.split("/");
+  // A change of the fragment cannot be cancelled, only undone.
+  if (event && !(view === "tables" && isOpenTable(bucket)) && !mayDiscardEdits()) {
+    history.pushState(null, "", event.oldURL);
+    return;
+  }
   const current = view === "find" ? "keys" : views.includes(view) ? view : "ring";
   for (const name of views) {
     $(`view-${name}`).hidden = name !== current;
@@ -190,7 +196,7 @@ function route(event) {
   }
   // Wait for the first response, which reveals whether a token is required.
   if (!state.opened) return;
-  openTables(current === "tables" ? address.split("/").slice(1) : null);
+  openTables(current === "tables" ? address.split("/").slice(1) : null, query);
   if (view === "find" && bucket) openFind(address.split("/").slice(1), type, prefix);
   else if (current === "keys" && key !== undefined) openKey(bucket, key, type);
   else if (current === "keys" && (event || !$("key-result").hasChildNodes())) openBuckets(type);

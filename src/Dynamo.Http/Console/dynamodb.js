@@ -12,6 +12,9 @@ export const callStreams = (operation, body) => send(`DynamoDBStreams_20120810.$
 // Runs a PutItem or DeleteItem only if the stored item equals the expected one in every attribute.
 export const callIfUnchanged = (operation, body, expected) => send(`Console.${operation}`, { ...body, ExpectedItem: expected });
 
+// Advances a shard iterator to the last records of its shard.
+export const skipToRecent = async (ShardIterator, Limit) => (await send("Console.SkipToRecentRecords", { ShardIterator, Limit })).ShardIterator;
+
 async function send(target, body) {
   const headers = { "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": target };
   try {

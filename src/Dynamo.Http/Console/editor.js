@@ -3,6 +3,7 @@ import { $, announce, h } from "./dom.js";
 import { post, request } from "./api.js";
 import { duration, plural, timeLeft } from "./format.js";
 import { confirmButton } from "./forms.js";
+import { guardEdits } from "./unsaved.js";
 import { draftOf, editOf } from "./value.js";
 
 export function editor(target) {
@@ -14,7 +15,7 @@ export function editor(target) {
   const draft = draftOf(siblings);
   const { fields } = draft;
   const hiddenCount = draft.hiddenMetadata.length + draft.hiddenTerms.length;
-  return h("form", { class: "editor", id: "editor", onsubmit: (event) => { event.preventDefault(); put(target, draft); } },
+  return guardEdits(h("form", { class: "editor", id: "editor", onsubmit: (event) => { event.preventDefault(); put(target, draft); } },
     h("h4", null, title),
     draft.notText && notTextNotice(draft),
     h("label", { id: "text-field", hidden: Boolean(draft.notText) }, "Text",
@@ -29,7 +30,7 @@ export function editor(target) {
     h("p", { class: "quiet" }, effectOfPut(target.seen)),
     h("div", { class: "buttons" },
       h("button", { type: "submit", class: "main", id: "put" }, action), siblings.length > 0 && deleteKeyButton(target)),
-    error);
+    error));
 }
 
 const input = (label, id, value, placeholder) =>

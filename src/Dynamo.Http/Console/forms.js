@@ -14,10 +14,10 @@ export const field = (label, control, className) => h("label", { class: classNam
 
 export const button = (id, text, onclick, className) => h("button", { type: "button", id, class: className, onclick }, text);
 
-// A button that requires a second, confirming click.
+// A button that requires a second, confirming click. The second half of a double click does not count.
 export function confirmButton(id, verb, what, act) {
   const element = button(id, `${verb} ${what}`, (event) => {
-    if (isConfirming) return act(event);
+    if (isConfirming) return event.detail < 2 ? act() : undefined;
     isConfirming = true;
     element.textContent = `Yes, ${verb.toLowerCase()} it now`;
     announce(`Press again to ${verb.toLowerCase()} ${what}.`);
@@ -59,8 +59,7 @@ export function actionForm(id, action, ...content) {
 export function disableRow(id, what, effect, action) {
   const error = errorLine(`${id}-wrong`);
   const run = actionRunner(error);
-  // What is lost cannot be restored, so the second half of a double click does not confirm.
-  const disable = confirmButton(id, "Disable", what, (event) => { if (event.detail < 2) run(action); });
+  const disable = confirmButton(id, "Disable", what, () => run(action));
   return h("div", { class: "disable" }, h("div", { class: "pager" }, disable, h("span", { class: "quiet" }, effect)), error);
 }
 

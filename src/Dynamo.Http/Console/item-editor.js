@@ -3,6 +3,7 @@ import { announce, h } from "./dom.js";
 import { call, callIfUnchanged, keyOf, keysOf } from "./dynamodb.js";
 import { actionRunner, button, confirmButton, errorLine, field, select } from "./forms.js";
 import { formatItem, parseItem } from "./item-json.js";
+import { guardEdits } from "./unsaved.js";
 
 const PLAIN_HINT = 'Sets and binary values are tagged: {"$SS": ["a"]}, {"$NS": [1]}, {"$B": "Base64"}, {"$BS": ["Base64"]}.';
 let prefersPlain = true;
@@ -103,6 +104,7 @@ export class ItemEditor {
           callIfUnchanged("DeleteItem", { TableName, Key: keyOf(this.#page.table, stored) }, stored)))),
       error));
     this.#hasEdits = () => text.value !== unedited;
+    guardEdits(text.form, this.#hasEdits);
   }
 
   #insert(Item) {

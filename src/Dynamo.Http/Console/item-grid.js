@@ -22,7 +22,7 @@ export class ItemGrid {
     this.#id = id;
     this.#page = page;
     this.#card = h("section", { id, class: "card", "aria-labelledby": `head-${id}`, hidden: true });
-    this.editor = new ItemEditor(page, () => this.#load(this.#starts), () => this.#card.querySelector("h3"));
+    this.editor = new ItemEditor(page, () => this.#source && this.#load(this.#starts), () => this.#card.querySelector("h3"));
     this.elements = [this.editor.element, this.#card];
   }
 
@@ -33,9 +33,13 @@ export class ItemGrid {
     return this.#load([undefined]);
   }
 
-  clear() {
+  hide() {
     this.#lastLoad++;
     this.#card.hidden = true;
+  }
+
+  clear() {
+    this.hide();
     this.editor.element.hidden = true;
   }
 

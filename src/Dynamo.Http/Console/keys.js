@@ -8,6 +8,7 @@ import { count, decodeName, encodeName, plural } from "./format.js";
 import { consoleLink } from "./nodes.js";
 import { named, swatch } from "./palette.js";
 import { siblingCards, versionFacts } from "./siblings.js";
+import { mayDiscardEdits } from "./unsaved.js";
 
 let shown = null;
 let cluster = null;
@@ -22,7 +23,7 @@ export function listenForKeys() {
     if (key === null) return showError("A % in the key must be followed by two hexadecimal digits, such as %FF.");
     const type = encodeName($("bucket-type").value, false);
     const address = `#keys/${bucket}/${key}${type && `?type=${type}`}`;
-    if (location.hash === address) return lookUp(bucket, key, type);
+    if (location.hash === address) return mayDiscardEdits() && lookUp(bucket, key, type);
     location.hash = address;
     return undefined;
   };

@@ -1,12 +1,13 @@
 // The two tabs that read items: a scan or a query by key, and a PartiQL statement.
 import { h, show } from "./dom.js";
 import { call, indexesOf, keysOf, typeNames } from "./dynamodb.js";
+import { Filters, restore, valueOf } from "./filters.js";
 import { actionForm, button, card, field, select, submit, textInput } from "./forms.js";
 import { ItemGrid, PAGE_SIZE } from "./item-grid.js";
 
 const operators = ["=", "<", "<=", ">", ">=", "between", "begins with"];
-const STATEMENT_PAGE_MS = 2000;
-const MAX_STATEMENT_LIMIT = 400;
+const PAGE_MS = 2000;
+const MAX_LIMIT = 400;
 
 export function itemsTab(page) {
   const grid = new ItemGrid("items", page);
@@ -14,6 +15,7 @@ export function itemsTab(page) {
   const keyFields = h("div", { class: "contents" });
   const descending = h("input", { id: "query-descending", type: "checkbox" });
   const orderField = h("label", { class: "check" }, descending, "descending");
+  const filters = new Filters();
   let inputs = [];
 
   function drawKeys() {
@@ -33,27 +35,51 @@ export function itemsTab(page) {
     drawKeys();
   }
 
+  // The controls of the keys, with the names of their URL parameters.
+  const keyControls = ({ value, operator, upper }, i) => [[`op${i}`, operator], [`key${i}`, value], [`to${i}`, upper]].filter(([, control]) => control);
+
+  function save() {
+    const keys = inputs.flatMap((input, i) => (input.value.value === "" ? [] : keyControls(input, i)));
+    page.saveQuery([
+      ...[["index", source], ...keys].map(([name, { value }]) => [name, value]).filter(([, value]) => value !== ""),
+      ...descending.checked ? [["order", "descending"]] : [], ...filters.parameters(),
+    ]);
+  }
+
+  function load(parameters) {
+    const errorElement = form.querySelector(".wrong");
+    errorElement.textContent = "";
+    try {
+      restore(source, parameters.get("index") ?? "");
+      for (const [name, control] of inputs.flatMap(keyControls)) restore(control, parameters.get(name));
+      descending.checked = parameters.get("order") === "descending";
+      filters.load(parameters);
+      run();
+    } catch (error) {
+      grid.hide();
+      errorElement.textContent = error.message;
+    }
+  }
+
   function run() {
-    const query = keyCondition(inputs);
-    const request = {
-      TableName: page.name, IndexName: source.value || undefined, Limit: PAGE_SIZE,
-      ...query && { ...query, ScanIndexForward: !descending.checked },
+    const request = { TableName: page.name, IndexName: source.value || undefined };
+    const placeholders = placeholdersOf(request);
+    const query = keyCondition(inputs, placeholders);
+    if (query) Object.assign(request, { KeyConditionExpression: query, ScanIndexForward: !descending.checked });
+    request.FilterExpression = filters.expression(placeholders) || undefined;
+    const read = async (ExclusiveStartKey, Limit = PAGE_SIZE) => {
+      const { Items, LastEvaluatedKey } = await call(query ? "Query" : "Scan", { ...request, ExclusiveStartKey, Limit });
+      return { items: Items, next: LastEvaluatedKey };
     };
-    return grid.open({
-      keys: inputs.map(({ key }) => key.name),
-      async read(start) {
-        const { Items, LastEvaluatedKey } = await call(query ? "Query" : "Scan", { ...request, ExclusiveStartKey: start });
-        return { items: Items, next: LastEvaluatedKey };
-      },
-    });
+    return grid.open({ keys: inputs.map(({ key }) => key.name), read: request.FilterExpression ? (start) => fillPage(read, start) : read });
   }
 
   update();
   drawKeys();
-  run();
-  const form = actionForm("query", run, h("div", { class: "key-form" },
-    field("Read from", source), keyFields, orderField, submit("Run"), button("new-item", "New item", () => grid.editor.create())));
-  return { update, element: h("div", { class: "cards" }, card("query", "Scan or query", form), grid.elements) };
+  const form = actionForm("query", () => { save(); return run(); }, h("div", { class: "key-form" },
+    field("Read from", source), keyFields, orderField, submit("Run"), filters.addButton, button("new-item", "New item", () => grid.editor.create())),
+  filters.element);
+  return { update, load, element: h("div", { class: "cards" }, h("section", { class: "card", "aria-label": "Scan or query" }, form), grid.elements) };
 }
 
 function keyInput(key, position) {
@@ -67,28 +93,30 @@ function keyInput(key, position) {
   return { key, value, operator, upper, fields: [field("Sort key is", operator), field(title, value, "wide"), upperField] };
 }
 
-// Returns the members of a Query for the keys that are filled in, or null if none is.
-function keyCondition(inputs) {
-  const names = {};
-  const values = {};
-  const parts = inputs.filter(({ value }) => value.value !== "").map(({ key, value, operator, upper }, i) => {
-    const operand = (placeholder, input) => {
-      values[placeholder] = { [key.type]: key.type === "S" ? input.value : input.value.trim() };
-      return placeholder;
-    };
-    names[`#k${i}`] = key.name;
-    const first = operand(`:v${i}`, value);
-    if (operator?.value === "between") return `#k${i} BETWEEN ${first} AND ${operand(`:w${i}`, upper)}`;
-    return operator?.value === "begins with" ? `begins_with(#k${i}, ${first})` : `#k${i} ${operator?.value ?? "="} ${first}`;
-  });
-  return parts.length === 0 ? null
-    : { KeyConditionExpression: parts.join(" AND "), ExpressionAttributeNames: names, ExpressionAttributeValues: values };
+// Returns functions that add a name or a value to a request, and return its placeholder.
+function placeholdersOf(request) {
+  let last = 0;
+  const add = (member, placeholder, content) => {
+    (request[member] ??= {})[placeholder] = content;
+    return placeholder;
+  };
+  return {
+    name: (name) => add("ExpressionAttributeNames", `#n${++last}`, name),
+    value: (type, text) => add("ExpressionAttributeValues", `:v${++last}`, valueOf(type, text)),
+  };
 }
+
+// Returns the condition on the keys that are filled in, or "" if none is.
+const keyCondition = (inputs, placeholders) => inputs.filter(({ value }) => value.value !== "").map(({ key, value, operator, upper }) => {
+  const [name, first] = [placeholders.name(key.name), placeholders.value(key.type, value.value)];
+  if (operator?.value === "between") return `${name} BETWEEN ${first} AND ${placeholders.value(key.type, upper.value)}`;
+  return operator?.value === "begins with" ? `begins_with(${name}, ${first})` : `${name} ${operator?.value ?? "="} ${first}`;
+}).join(" AND ");
 
 export function statementTab(page) {
   const grid = new ItemGrid("rows", page);
   const text = h("textarea", {
-    id: "statement-text", rows: 3, required: true, spellcheck: "false", value: `SELECT * FROM "${page.name}"`,
+    id: "statement-text", rows: 3, required: true, spellcheck: "false",
     onkeydown: (event) => { if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) text.form.requestSubmit(); },
   });
 
@@ -103,20 +131,35 @@ export function statementTab(page) {
     });
   }
 
-  const form = actionForm("statement", run, field("Statement (Ctrl+Enter runs it)", text), h("div", null, submit("Run")));
-  return { element: h("div", { class: "cards" }, card("statement", "PartiQL", form), grid.elements) };
+  // A link or a reload must never write, so only a SELECT is run.
+  function load(parameters) {
+    const errorElement = form.querySelector(".wrong");
+    errorElement.textContent = "";
+    text.value = parameters.get("statement") ?? `SELECT * FROM "${page.name}"`;
+    grid.clear();
+    if (/^\s*select\b/i.test(parameters.get("statement") ?? "")) run().catch((error) => { errorElement.textContent = error.message; });
+  }
+
+  const form = actionForm("statement", () => { page.saveQuery({ statement: text.value }); return run(); },
+    field("Statement (Ctrl+Enter runs it)", text), h("div", null, submit("Run")));
+  return { load, element: h("div", { class: "cards" }, card("statement", "PartiQL", form), grid.elements) };
 }
 
-// A limit counts the items that are examined, so a selective WHERE needs several calls to fill a page.
-async function readStatement(Statement, start) {
-  const deadline = performance.now() + STATEMENT_PAGE_MS;
+const readStatement = (Statement, start) => fillPage(async (token, Limit) => {
+  const { Items, NextToken } = await call("ExecuteStatement", { Statement, Limit, NextToken: token });
+  return { items: Items, next: NextToken };
+}, start);
+
+// A limit counts the items that are examined, so a selective filter needs several calls to fill a page.
+async function fillPage(read, start) {
+  const deadline = performance.now() + PAGE_MS;
   const items = [];
-  let [next, Limit] = [start, PAGE_SIZE];
+  let [next, limit] = [start, PAGE_SIZE];
   do {
-    const response = await call("ExecuteStatement", { Statement, Limit, NextToken: next });
-    items.push(...response.Items);
-    next = response.NextToken;
-    Limit = Math.min(2 * Limit, MAX_STATEMENT_LIMIT);
+    const response = await read(next, limit);
+    items.push(...response.items);
+    next = response.next;
+    limit = Math.min(2 * limit, MAX_LIMIT);
   } while (next && items.length < PAGE_SIZE && performance.now() < deadline);
   return { items, next };
 }

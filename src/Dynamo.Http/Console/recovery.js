@@ -1,22 +1,25 @@
 // The tab that restores a table to a point in time, or deletes it, and the view of a name whose table is deleted.
-import { $, announce, h } from "./dom.js";
+import { $, announce, h, show } from "./dom.js";
 import { backupsCard, isDeletedTable, openRestored } from "./backups.js";
 import { call, timeOf } from "./dynamodb.js";
 import { actionForm, card, disableRow, field, submit, textInput } from "./forms.js";
+import { recoveryWindow } from "./table-details.js";
 
 export function recoveryTab(page) {
   const content = h("div");
   const backups = backupsCard(page, `${page.name}-restored`);
+  const period = h("p", { id: "recovery-window" });
   let wasEnabled;
 
   function update() {
     backups.update();
+    show(period, `Recovery window: ${recoveryWindow(page.recovery)}`);
     const isEnabled = page.recovery ? page.recovery.PointInTimeRecoveryStatus === "ENABLED" : wasEnabled ?? false;
     if (isEnabled === wasEnabled) return;
     wasEnabled = isEnabled;
     const hadFocus = content.contains(document.activeElement);
     content.replaceChildren(...isEnabled
-      ? [restoreForm(page, `${page.name}-restored`, "The items are restored into a new table. This table does not change."), disableForm(page)]
+      ? [period, restoreForm(page, `${page.name}-restored`, "The items are restored into a new table. This table does not change."), disableForm(page)]
       : [enableForm(page)]);
     if (hadFocus) $("head-restore").focus();
   }

@@ -1,6 +1,7 @@
 // The Stream tab: follows all shards of a table's stream, and shows the newest records.
 import { $, h } from "./dom.js";
-import { call, callStreams, keysOf, streamViews, timeOf } from "./dynamodb.js";
+import { call, callStreams, keysOf, skipToRecent, streamViews, timeOf } from "./dynamodb.js";
+import { plural } from "./format.js";
 import { actionForm, button, card, disableRow, errorLine, field, select, submit } from "./forms.js";
 import { formatItem, preview } from "./item-json.js";
 
@@ -45,7 +46,7 @@ function follow(page, arn, tab) {
   const status = h("span", { id: "stream-status", class: "quiet", role: "status" }, "Connecting …");
   const error = errorLine("stream-wrong");
   const list = h("ol", { id: "stream-records", class: "records", "aria-label": "Records, newest first" });
-  let reader = new StreamReader(arn, "LATEST");
+  const reader = new StreamReader(arn);
   let isPaused = false;
   const setStatus = (text) => { if (status.textContent !== text) status.textContent = text; };
   const pause = button("stream-pause", "Pause", () => {
@@ -53,26 +54,18 @@ function follow(page, arn, tab) {
     pause.textContent = isPaused ? "Resume" : "Pause";
     setStatus(isPaused ? "Paused." : "Connecting …");
   });
-  const rewind = button("stream-rewind", "Read from the oldest record", () => {
-    reader = new StreamReader(arn, "TRIM_HORIZON");
-    list.replaceChildren();
-    if (isPaused) pause.click();
-  });
-  const element = h("div", { class: "fields" }, h("div", { class: "pager" }, pause, rewind, status), error, list);
+  const element = h("div", { class: "fields" }, h("div", { class: "pager" }, pause, status), error, list);
 
   async function poll() {
     if (!element.isConnected) return;
-    const current = reader;
     let delay = POLL_MS;
     if (!isPaused && !tab.hidden && !document.hidden) {
-      const { records, failure } = await current.read();
-      if (current === reader) {
-        // Rows are only added and removed, so that an open record stays open.
-        for (const record of records) insert(list, recordRow(page.table, record));
-        while (list.children.length > MAX_RECORDS) list.lastChild.remove();
-        error.textContent = failure ? `The stream cannot be read: ${failure.message}` : "";
-        if (!isPaused) setStatus(failure ? "Retrying …" : current.describe());
-      }
+      const { records, failure } = await reader.read();
+      // Rows are only added and removed, so that an open record stays open.
+      for (const record of records) insert(list, recordRow(page.table, record));
+      while (list.children.length > MAX_RECORDS) list.lastChild.remove();
+      error.textContent = failure ? `The stream cannot be read: ${failure.message}` : "";
+      if (!isPaused) setStatus(failure ? "Retrying …" : reader.describe(list.children.length));
       if (records.length >= MAX_RECORDS) delay = 0;
     }
     setTimeout(poll, delay);
@@ -89,21 +82,20 @@ function insert(list, row) {
 
 class StreamReader {
   #arn;
-  #start;
   #status = "ENABLING";
   // The iterator of each shard id: undefined if it needs one, and null at the shard's end.
   #iterators = new Map();
   #hasGap = false;
 
-  constructor(arn, start) {
+  constructor(arn) {
     this.#arn = arn;
-    this.#start = start;
   }
 
-  describe() {
+  describe(shown) {
     if (this.#status === "ENABLING") return "The stream is being enabled. Until then, it may miss changes.";
     if ([...this.#iterators.values()].every((iterator) => iterator === null)) return "The stream has ended.";
-    return `Following. The newest ${MAX_RECORDS} records are shown.${this.#hasGap ? " Some expired before they were read." : ""}`;
+    const summary = shown === 0 ? "There are no records yet." : `Showing ${plural(shown, "recent record")}.`;
+    return `Following. ${summary}${this.#hasGap ? " Some expired before they were read." : ""}`;
   }
 
   // Returns the next records, and the first failure. A shard that fails keeps its position.
@@ -129,9 +121,10 @@ class StreamReader {
   }
 
   async #readShard(ShardId) {
-    const seek = async (ShardIteratorType) => this.#iterators.set(ShardId,
-      (await callStreams("GetShardIterator", { StreamArn: this.#arn, ShardId, ShardIteratorType })).ShardIterator);
-    if (!this.#iterators.get(ShardId)) await seek(this.#start);
+    if (!this.#iterators.get(ShardId)) {
+      const oldest = await callStreams("GetShardIterator", { StreamArn: this.#arn, ShardId, ShardIteratorType: "TRIM_HORIZON" });
+      this.#iterators.set(ShardId, await skipToRecent(oldest.ShardIterator, MAX_RECORDS));
+    }
     try {
       const { Records, NextShardIterator } = await callStreams("GetRecords", { ShardIterator: this.#iterators.get(ShardId), Limit: MAX_RECORDS });
       this.#iterators.set(ShardId, NextShardIterator ?? null);
@@ -139,7 +132,7 @@ class StreamReader {
     } catch (error) {
       if (error.code !== "TrimmedDataAccessException") throw error;
       this.#hasGap = true;
-      await seek("TRIM_HORIZON");
+      this.#iterators.set(ShardId, undefined);
       return [];
     }
   }

@@ -1,19 +1,20 @@
-// The page of one table: its definition, and tabs for its items, PartiQL, its stream, and restoring or deleting it.
-import { $, h, show, table as grid } from "./dom.js";
+// The page of one table: tabs for its items, its definition, PartiQL, its stream, and restoring or deleting it.
+import { $, h, show } from "./dom.js";
 import { listBackups } from "./backups.js";
-import { call, indexesOf, keysOf, streamViews, timeOf, typeNames } from "./dynamodb.js";
-import { bytes, count } from "./format.js";
-import { card, statusChip } from "./forms.js";
+import { call, indexesOf, timeOf } from "./dynamodb.js";
+import { statusChip } from "./forms.js";
 import { itemsTab, statementTab } from "./queries.js";
 import { deletedTableView, recoveryTab } from "./recovery.js";
 import { streamTab } from "./stream.js";
+import { detailsTab } from "./table-details.js";
 
 const REFRESH_MS = 10000;
 
-// A tab is a function of the page. It returns { element }, and may add update(), for a refreshed definition.
+// A tab is a function of the page. It returns { element }, and may add update(), for a refreshed definition, and
+// load(parameters), for the query in the URL.
 const tabs = new Map([
-  ["items", ["Items", itemsTab]], ["partiql", ["PartiQL", statementTab]], ["stream", ["Stream", streamTab]],
-  ["recovery", ["Restore or delete", recoveryTab]],
+  ["items", ["Items", itemsTab]], ["details", ["Details", detailsTab]], ["partiql", ["PartiQL", statementTab]],
+  ["stream", ["Stream", streamTab]], ["recovery", ["Restore or delete", recoveryTab]],
 ]);
 
 export class TablePage {
@@ -26,20 +27,25 @@ export class TablePage {
   isClosed = false;
   #deletedView = null;
   #tab = "";
+  // The query string of each tab.
+  #queries = new Map();
+  #state = h("span", { id: "table-state" });
   #contentId = null;
   #opened = new Map();
   #dueAt = 0;
   #lastRefresh = 0;
-  #summary = h("div", { id: "table-facts" }, h("p", { class: "quiet" }, "Reading the table …"));
+  #summary = h("div", { id: "table-notices", class: "cards" }, h("p", { class: "quiet" }, "Reading the table …"));
   #links = h("p", { class: "tabs", id: "table-tabs" });
   #content = h("div");
 
-  constructor(name, tab) {
+  constructor(name, tab, query) {
     this.name = name;
     $("table-page").replaceChildren(
-      h("p", { class: "crumbs" }, h("a", { href: "#tables" }, "Tables"), " / ", name),
-      card("table", name, this.#summary), this.#links, this.#content);
-    this.openTab(tab);
+      h("div", { class: "table-head" },
+        h("div", { class: "pager crumbs" }, h("a", { href: "#tables" }, "Tables"), "/", h("h3", { id: "head-table", tabindex: -1 }, name), this.#state),
+        this.#links),
+      this.#summary, this.#content);
+    this.openTab(tab, query);
   }
 
   close() {
@@ -48,16 +54,38 @@ export class TablePage {
   }
 
   // A tab stays as the user left it, so that an edit survives a look at another.
-  openTab(tab) {
+  openTab(tab, query) {
     this.#tab = tabs.has(tab) ? tab : "items";
+    const isChanged = query !== this.#queries.get(this.#tab);
+    this.#queries.set(this.#tab, query);
+    if (isChanged) this.#opened.get(this.#tab)?.load?.(new URLSearchParams(query));
+    this.#draw();
+  }
+
+  // Puts the current tab's query into the URL and the history.
+  saveQuery(parameters) {
+    const query = new URLSearchParams(parameters).toString();
+    if (query === this.#queries.get(this.#tab)) return;
+    this.#queries.set(this.#tab, query);
+    history.pushState(null, "", this.#addressOf(this.#tab));
+    this.#draw();
+  }
+
+  #addressOf(tab) {
+    return `#tables/${this.name}/${tab}${this.#queries.get(tab) ? `?${this.#queries.get(tab)}` : ""}`;
+  }
+
+  #draw() {
+    show(this.#state, this.table && statusChip(this.table.TableStatus));
     show(this.#links, this.table && [...tabs].map(([id, [title]]) =>
-      h("a", { href: `#tables/${this.name}/${id}`, "aria-current": id === this.#tab && "true" }, title)));
+      h("a", { href: this.#addressOf(id), "aria-current": id === this.#tab && "true" }, title)));
     if (!this.table) return;
-    // A table that is being restored can only be deleted.
-    if (!this.#opened.has(this.#tab) && (this.table.TableStatus !== "CREATING" || this.#tab === "recovery")) {
+    // The items of a table that is being restored cannot be read.
+    if (!this.#opened.has(this.#tab) && (this.table.TableStatus !== "CREATING" || ["details", "recovery"].includes(this.#tab))) {
       const opened = tabs.get(this.#tab)[1](this);
       this.#opened.set(this.#tab, opened);
       this.#content.append(opened.element);
+      opened.load?.(new URLSearchParams(this.#queries.get(this.#tab)));
     }
     for (const [id, { element, update }] of this.#opened) {
       element.hidden = id !== this.#tab;
@@ -87,8 +115,8 @@ export class TablePage {
       this.ttl = ttl?.TimeToLiveDescription;
       this.recovery = continuous?.ContinuousBackupsDescription.PointInTimeRecoveryDescription;
       this.#dueAt = isChanging(this) ? 0 : performance.now() + REFRESH_MS;
-      show(this.#summary, Table.RestoreSummary?.RestoreInProgress && restoreBanner(Table.RestoreSummary), facts(this), indexes(Table));
-      this.openTab(this.#tab);
+      show(this.#summary, Table.RestoreSummary?.RestoreInProgress && restoreBanner(Table.RestoreSummary));
+      this.#draw();
     } catch (error) {
       const isMissing = error.code === "ResourceNotFoundException";
       const backups = isMissing ? await listing : [];
@@ -102,7 +130,7 @@ export class TablePage {
       if (contentId !== this.#contentId) this.#deletedView = deletedTableView(this);
       this.#showContentOf(contentId, this.#deletedView.element);
       this.#deletedView.update();
-      this.openTab(this.#tab);
+      this.#draw();
     }
   }
 
@@ -122,37 +150,3 @@ const isChanging = ({ table, recovery }) => table.TableStatus !== "ACTIVE" || in
 
 const restoreBanner = ({ SourceTableArn, RestoreDateTime }) => h("p", { class: "banner busy" },
   `Restoring ${SourceTableArn.split("/").at(-1)} as of ${timeOf(RestoreDateTime)}. The items appear when that is complete.`);
-
-const describeKeys = (keys, isSort) => keys.filter((key) => key.isSort === isSort)
-  .map(({ name, type }) => `${name} (${typeNames[type]})`).join(", ") || "none";
-
-function facts({ table, ttl, recovery }) {
-  const fact = (title, ...content) => h("div", null, h("dt", null, title), h("dd", null, content));
-  const stream = table.StreamSpecification;
-  return h("dl", { class: "summary" },
-    fact("State", statusChip(table.TableStatus)),
-    fact("Partition key", describeKeys(keysOf(table), false)), fact("Sort key", describeKeys(keysOf(table), true)),
-    fact("Items at the last sweep", `${count(table.ItemCount)} (${bytes(table.TableSizeBytes)})`),
-    fact("TTL attribute", !ttl ? "unknown" : ttl.TimeToLiveStatus === "ENABLED" ? ttl.AttributeName : "none"),
-    fact("Stream", stream?.StreamEnabled ? streamViews[stream.StreamViewType] : "off"),
-    fact("Recovery window", recoveryWindow(recovery)));
-}
-
-function recoveryWindow(recovery) {
-  if (!recovery) return "unknown";
-  if (recovery.PointInTimeRecoveryStatus !== "ENABLED") return "off";
-  const { EarliestRestorableDateTime: earliest, LatestRestorableDateTime: latest } = recovery;
-  return earliest && latest ? [h("div", null, `${timeOf(earliest)} to`), h("div", null, timeOf(latest))] : "starting";
-}
-
-const projections = { ALL: () => "all attributes", KEYS_ONLY: () => "keys", INCLUDE: (names) => `keys, ${names.join(", ")}` };
-
-const indexes = (table) => indexesOf(table).length > 0 && h("div", { class: "scrolls" }, grid("indexes", [
-  { title: "Index", cell: (index) => index.IndexName },
-  { title: "Kind", cell: (index) => [index.IndexStatus ? "global " : "local", index.Backfilling && h("span", { class: "chip busy" }, "backfilling")] },
-  { title: "Partition key", cell: (index) => describeKeys(keysOf(table, index), false) },
-  { title: "Sort key", cell: (index) => describeKeys(keysOf(table, index), true) },
-  { title: "Projection", cell: ({ Projection }) => projections[Projection.ProjectionType](Projection.NonKeyAttributes) },
-  { title: "Items", class: "number", cell: (index) => count(index.ItemCount) },
-  { title: "Size", class: "number", cell: (index) => bytes(index.IndexSizeBytes) },
-], indexesOf(table), (index) => ({ "data-key": index.IndexName })));

@@ -11,19 +11,21 @@ const REST_FACTOR = 10;
 const list = { tables: null, deleted: [], showsAll: false, isFetching: false, dueAt: 0 };
 let page = null;
 
-// path is the rest of #tables[/name[/tab]], or null if another view is shown.
-export function openTables(path) {
+export const isOpenTable = (name) => page !== null && page.name === name;
+
+// path is the rest of #tables[/name[/tab[?query]]], or null if another view is shown.
+export function openTables(path, query) {
   const [name, tab] = path ?? [];
   // Going to #tables, which is also an element's id, has already cleared the focus.
   const hadFocus = page !== null || $("view-tables").contains(document.activeElement);
   $("table-list").hidden = Boolean(name);
   $("table-page").hidden = !name;
-  if (name && page?.name === name) {
-    page.openTab(tab);
+  if (isOpenTable(name)) {
+    page.openTab(tab, query);
     return;
   }
   page?.close();
-  page = name ? new TablePage(name, tab) : null;
+  page = name ? new TablePage(name, tab, query) : null;
   if (hadFocus && path) $(name ? "head-table" : "head-all-tables").focus();
   list.dueAt = 0;
   refreshTables();
@@ -62,7 +64,7 @@ function drawList() {
   show($("tables"), matches.length === 0
     ? h("p", { class: "quiet" }, list.tables.length === 0 ? "There are no tables." : "No table has such a name.")
     : [table("tables", columns, shown, ({ name }) => ({ "data-key": name })),
-      h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep."),
+      h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep, so they lag behind writes."),
       shown.length < matches.length && h("div", { class: "buttons" }, button("all-tables", `Show all ${count(matches.length)} tables`, showAll))],
   deleted.length > 0 && h("p", { id: "deleted-tables", class: "quiet" }, "Deleted tables whose data is kept: ",
     deleted.map(({ name }, i) => [i > 0 && ", ", h("a", { href: `#tables/${name}` }, name)])));
@@ -83,8 +85,8 @@ const columns = [
   { title: "Table", cell: ({ name }) => h("a", { href: `#tables/${name}` }, name) },
   { title: "State", cell: ({ status }) => statusChip(status) },
   { title: "Key", cell: ({ keys }) => keys.join(", ") },
-  { title: "Items", class: "number", cell: ({ items }) => (items === undefined ? "–" : count(items)) },
-  { title: "Size", class: "number", cell: (row) => (row.bytes === undefined ? "–" : bytes(row.bytes)) },
+  { title: "Items", class: "number", cell: ({ items }) => (items === 0 ? h("span", { class: "quiet" }, "none counted") : items ? count(items) : "–") },
+  { title: "Size", class: "number", cell: (row) => (row.bytes ? bytes(row.bytes) : "–") },
   { title: "Indexes", cell: ({ indexes }) => (indexes.length === 0 ? "–" : indexes.map(describeIndex)) },
   { title: "TTL attribute", cell: (row) => row.ttl_attribute ?? "–" },
 ];

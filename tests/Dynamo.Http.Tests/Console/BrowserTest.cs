@@ -26,6 +26,13 @@ public abstract class BrowserTest(ConsoleFixture fixture) : IAsyncLifetime
         return page;
     }
 
+    /// <summary>Clicks a button that needs a confirmation, and confirms.</summary>
+    protected static async Task Confirm(ILocator button)
+    {
+        await button.ClickAsync();
+        await button.ClickAsync();
+    }
+
     /// <summary>Opens a tab in a new browser context, with the real poll interval. The caller disposes it.</summary>
     protected Task<WatchedPage> OpenIsolated() => fixture.Browser.Open();
 }

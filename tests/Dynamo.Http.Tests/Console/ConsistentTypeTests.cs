@@ -60,12 +60,12 @@ public sealed class ConsistentTypeTests(ConsoleFixture fixture) : BrowserTest(fi
 
         await LoseRace("created first", () => page["put"].ClickAsync());
         await LoseRace("replaced first", () => page["put"].ClickAsync());
-        await LoseRace("replaced again", () => page["delete"].DblClickAsync());
+        await LoseRace("replaced again", () => Confirm(page["delete"]));
 
         await page["new-text"].FillAsync("replaced");
         await page["put"].ClickAsync();
         await Expect(value).ToHaveTextAsync("replaced");
-        await page["delete"].DblClickAsync();
+        await Confirm(page["delete"]);
         await Expect(value).ToHaveCountAsync(0);
         await page["new-text"].FillAsync("created");
         await page["put"].ClickAsync();

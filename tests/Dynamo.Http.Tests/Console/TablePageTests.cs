@@ -8,7 +8,7 @@ namespace Dynamo.Console.Tests;
 
 /// <summary>A table's page: reading and editing items, its stream, and restoring, creating and deleting it.</summary>
 [Trait("Speed", "Slow")]
-public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
+public sealed partial class TablePageTests(ConsoleFixture fixture, TableCluster tables)
     : BrowserTest(fixture), IClassFixture<TableCluster>
 {
     private const string Digits = "12345678901234567890123456789012345678", Markup = "<img src=x onerror=alert(1)>";
@@ -39,13 +39,18 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
                 '{{(i == 2 ? "constructor" : "total")}}':{'N':'9.5'} }
             """)));
         await page.Page.ReloadAsync();
+        await Expect(page["table-state"]).ToHaveTextAsync("active");
+        await OpenTab(page, "Details");
         await Expect(page["table-facts"].Locator("dd:nth-child(2)")).ToContainTextAsync(
-            ["active", "customer (string)", "number (number)", "until", "off"]);
+            ["customer (string)", "number (number)", "30", "until", "off"]);
         await Expect(page["table-facts"].Locator("tbody tr")).ToContainTextAsync("by-statusglobal status (string)none");
+        await Inspect(page, "table-details");
+        await OpenTab(page, "Items");
         await Expect(page["head-items"]).ToHaveTextAsync("25 items on page 1");
         await Expect(page["items"].Locator("tbody tr").First.Locator("td")).ToHaveTextAsync(
             ["Open", "alice", "1", "", Markup, "paid", "set [\"gift\", \"milk\"]", "9.5"]);
         await Inspect(page, "table-items");
+        Assert.InRange((await page["items"].Locator("tbody").BoundingBoxAsync())!.Y, 0, 320);
         await page["items-next"].PressAsync("Enter");
         await Expect(Column(page, "items", 3)).ToHaveTextAsync(["26", "27", "28", "29", "30"]);
         await Expect(page["items-next"]).ToBeFocusedAsync();
@@ -177,7 +182,7 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         await page["item-save"].ClickAsync();
         await Expect(page["item-wrong"]).ToContainTextAsync("Not applied: another client has changed");
         Assert.Contains("\"two\"", await page["item-text"].InputValueAsync());
-        await page["item-delete"].DblClickAsync();
+        await Confirm(page["item-delete"]);
         await page["item-reread"].ClickAsync();
         await Expect(page["item-wrong"]).ToBeEmptyAsync();
         await Replace(page, "\"one\"", "\"two\"");
@@ -187,7 +192,7 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
             $"{{'added':{{'N':'1'}},{filler},'id':{{'S':'a'}},'word':{{'S':'two'}}}}", await tables.Get("large", "a"));
 
         await Press(page, "Open item 1");
-        await page["item-delete"].DblClickAsync();
+        await Confirm(page["item-delete"]);
         await Expect(page["items"]).ToContainTextAsync("No items were found.");
         Assert.Null(await tables.Get("large", "a"));
         Assert.Empty(page.Errors);
@@ -202,22 +207,20 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
         var page = await Open();
         await page.Go(tables.Node.Url, "tables/carts/recovery");
         await Press(page, "Enable recovery");
-        await Expect(page["table-facts"]).ToContainTextAsync(new Regex("new and old images.*UTC to.*UTC"));
+        await Expect(page["recovery-window"]).ToContainTextAsync(new Regex("UTC to.*UTC"));
 
         await OpenTab(page, "Stream");
-        await Expect(page["stream-status"]).ToContainTextAsync("Following.");
+        await Expect(page["stream-status"]).ToContainTextAsync("Following. Showing 1 recent record.");
         var records = page["stream-records"].Locator("summary");
         await tables.Put("carts", Markup, $"'n':{{'N':'{Digits}'}}");
         await Expect(records).ToContainTextAsync([$"insert {Markup}"]);
         var beforeMistake = DateTimeOffset.UtcNow;
         await tables.Put("carts", Markup, "'n':{'N':'0'}");
         await Expect(records).ToContainTextAsync([$"modify {Markup}", $"insert {Markup}"]);
-        await Expect(records).ToHaveCountAsync(2);
+        await Expect(records).ToHaveCountAsync(3);
         await records.First.PressAsync("Enter");
         await Expect(page["stream-records"].Locator("pre")).ToContainTextAsync([$"\"n\": {Digits}", "\"n\": 0"]);
         await Inspect(page, "table-stream");
-        await page["stream-rewind"].ClickAsync();
-        await Expect(records).ToHaveCountAsync(3);
 
         await OpenTab(page, "Restore or delete");
         await page["restore-time"].FillAsync("2026-02-30 10:00");
@@ -241,6 +244,7 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
             $"{tables.Node.Url}/admin/dynamodb", "DescribeContinuousBackups", "{'TableName':'carts'}");
         Assert.Contains("LatestRestorableDateTime", recovery);
         await Press(page, "Yes, disable it now");
+        await OpenTab(page, "Details");
         await Expect(page["table-facts"]).ToContainTextAsync("StreamoffRecovery windowoff");
         Assert.Empty(page.Errors);
     }
@@ -332,7 +336,7 @@ public sealed class TablePageTests(ConsoleFixture fixture, TableCluster tables)
     }
 
     // Checks the view in both themes and on a narrow screen.
-    private static async Task Inspect(WatchedPage page, string name)
+    internal static async Task Inspect(WatchedPage page, string name)
     {
         (ColorScheme, int)[] screens = [(ColorScheme.Dark, 400), (ColorScheme.Dark, 1280), (ColorScheme.Light, 1280)];
         foreach (var (scheme, width) in screens)

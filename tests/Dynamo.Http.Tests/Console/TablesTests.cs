@@ -25,7 +25,7 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
             Indexes = [new IndexDefinition("by-id", 1, IsLocal: false, [key], []) { IsBackfilling = true }],
         });
         await Expect(page["tables"].Locator("[data-key='orders'] td"))
-            .ToHaveTextAsync(["active", "<b>id</b>", "0", "0 B", "by-id (global) backfilling", "–"]);
+            .ToHaveTextAsync(["active", "<b>id</b>", "none counted", "–", "by-id (global) backfilling", "–"]);
 
         foreach (var names in Enumerable.Range(1, 999).Select(static i => $"table-{i:000}").Chunk(32))
             await Task.WhenAll(names.Select(name => catalog.Create(new TableDefinition(name, name, key, null))));
@@ -36,7 +36,7 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Expect(page["tables"].Locator("[data-key='table-100'] a")).ToBeFocusedAsync();
         await page["table-filter"].FillAsync("TABLE-999");
         await page["tables"].GetByRole(AriaRole.Link).ClickAsync();
-        await Expect(page["table-facts"]).ToContainTextAsync("<b>id</b> (string)");
+        await Expect(page["query"]).ToContainTextAsync("<b>id</b> (string)");
 
         await page.Go(cluster["node1"].Url, "keys");
         await Expect(page["key-result"].Locator(".tabs a")).ToHaveTextAsync(["default", "DynamoDB tables →"]);
