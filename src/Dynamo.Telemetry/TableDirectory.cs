@@ -62,6 +62,9 @@ internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string?
     /// <summary>The background tasks of the whole cluster.</summary>
     public ImmutableArray<TaskSummary> Tasks { get; init; } = [];
 
+    /// <summary>The damaged backups, which are read together with the histories.</summary>
+    public ImmutableArray<DamagedBackup> DamagedBackups { get; init; } = [];
+
     /// <summary>The histories whose names no table has any more.</summary>
     public IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
         Histories?.RemoveRange(Tables.Select(static table => table.Name))
@@ -74,6 +77,9 @@ internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string?
 /// <summary>The bytes that the change logs and the backups of a table name take on each replica.</summary>
 internal readonly record struct HistorySummary(long HistoryBytes, long BackupBytes);
 
+/// <summary>A backup or a deleted table in which a restore has found damage.</summary>
+internal sealed record DamagedBackup(string Table, string Name, string Arn, string Damage);
+
 /// <summary>One DynamoDB table.</summary>
 /// <param name="Name">The table's name.</param>
 /// <param name="Id">The table's id, which is the name of its sorted bucket.</param>
@@ -85,13 +91,19 @@ internal readonly record struct HistorySummary(long HistoryBytes, long BackupByt
 /// <param name="Indexes">Its secondary indexes.</param>
 internal sealed record TableSummary(
     string Name, string Id, string Status, ImmutableArray<string> Keys, long? Items, long? Bytes, string? TtlAttribute,
-    ImmutableArray<IndexSummary> Indexes);
+    ImmutableArray<IndexSummary> Indexes)
+{
+    public string Arn { get; init; } = "";
+
+    /// <summary>Whether the table has a stream that has not ended.</summary>
+    public bool HasStream { get; init; }
+}
 
 /// <summary>A secondary index of a <see cref="TableSummary"/>.</summary>
 internal sealed record IndexSummary(string Name, bool IsLocal, bool IsBackfilling)
 {
-    /// <summary>"colocated", "converting" or "partitioned".</summary>
-    public string Kind { get; init; } = "colocated";
+    /// <summary>"colocated", "converting" or "partitioned"; null if the index cannot be converted.</summary>
+    public string? Kind { get; init; }
 
     /// <summary>The share of the items under the most frequent partition key, or null if no key is hot.</summary>
     public double? HotKeyShare { get; init; }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Diagnosis;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 using Spectre.Console;
 
 namespace Dynamo.Cli.Commands;
@@ -17,7 +18,8 @@ internal static class StatusCommand
         for nodes that are catching up.
 
         Reachability is the view of the node at --url; each node reports its other columns itself. Hints are writes
-        stored for nodes that were unreachable. The tables of the DynamoDB API are listed below the nodes.
+        stored for nodes that were unreachable. The tables of the DynamoDB API are listed below the nodes, with
+        their unavailable share, their delayed streams and the progress of their background tasks.
 
         Examples:
           dynamo status
@@ -39,15 +41,22 @@ internal static class StatusCommand
         {
             var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
             var pendingTables = TableNotes.Read(node, cancel);
-            var problems = await new SafetyClient(node, session.Access(parse)).Problems(cancel);
+            var safety = new SafetyClient(node, session.Access(parse));
+            var problems = await safety.Problems(cancel);
             // Joining nodes are not members yet, but are listed too.
             var joining = cluster.Membership?.Nodes.Where(row => row.IsJoining && cluster.Members.All(m => m.Name != row.Name)) ?? [];
             var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
             var rows = await Task.WhenAll(cluster.Members
                 .Concat(joining.Select(static row => new MemberResponse(row.Name, row.WeightNext, row.Zone, 0, row.Reachable, row.Url, row.RoundTripMs)))
                 .Select(m => Query(m, members, cancel)));
-            var actions = StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))], problems);
-            var tables = await pendingTables;
+            var tables = (await pendingTables).During(safety.TableOutage, isSurveyed: problems is not null
+                && !problems.Any(static problem => problem.Is(SafetyProblemKind.Unverified)));
+            List<string> actions =
+            [
+                .. tables.UrgentActions(),
+                .. StatusActions.Of(cluster, [.. rows.Select(static r => (r.Member, r.Report, r.Error))], problems),
+                .. tables.Actions(),
+            ];
             if (session.WantsJson(parse))
             {
                 var (nodes, safeToStop) = (rows.Select(Document), problems is null ? (bool?)null : problems.Count == 0);
@@ -58,6 +67,9 @@ internal static class StatusCommand
                     Nodes = nodes,
                     tables.Tables,
                     tables.DeletedTables,
+                    tables.Tasks,
+                    tables.DamagedBackups,
+                    safety.TableOutage,
                     SafeToStop = safeToStop,
                     Actions = actions,
                 });

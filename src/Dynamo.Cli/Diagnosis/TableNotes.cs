@@ -14,6 +14,17 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     /// <summary>The deleted tables that still have history or backups; null if the node does not list them.</summary>
     public JsonArray? DeletedTables { get; init; }
 
+    /// <summary>The background tasks; null if the node does not list them.</summary>
+    public JsonArray? Tasks { get; init; }
+
+    /// <summary>The backups in which a restore has found damage; null if the node does not list them.</summary>
+    public JsonArray? DamagedBackups { get; init; }
+
+    private JsonNode? Outage { get; init; }
+
+    /// <summary>Returns the objects of an array that older nodes omit.</summary>
+    public static IEnumerable<JsonObject> Each(JsonNode? array) => (array as JsonArray ?? []).OfType<JsonObject>();
+
     /// <summary>Requests the tables. A node before version 0.5.0 has none, and no endpoint for them.</summary>
     public static async Task<TableNotes> Read(NodeClient node, CancellationToken cancel)
     {
@@ -23,6 +34,8 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
             return new(listing?["tables"] as JsonArray, null)
             {
                 DeletedTables = listing?["deleted_tables"] as JsonArray,
+                Tasks = listing?["tasks"] as JsonArray,
+                DamagedBackups = listing?["damaged_backups"] as JsonArray,
             };
         }
         catch (CommandFailure failure)
@@ -32,34 +45,72 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
         }
     }
 
+    /// <summary>Returns the notes with each table's part in the safety survey's outage, which may be null.</summary>
+    public TableNotes During(JsonNode? outage, bool isSurveyed)
+    {
+        var tables = Tables?.DeepClone().AsArray();
+
+        // A node that does not report streams does not report outages either.
+        foreach (var table in Each(tables).Where(table => isSurveyed && table["stream"] is not null))
+        {
+            table["unavailable_share"] = (double?)outage?["unavailable_share"] ?? 0;
+            table["stream_delayed"] = outage is not null && (bool)table["stream"]!;
+        }
+
+        return this with { Tables = tables, Outage = outage };
+    }
+
+    /// <summary>Returns the action that ends an outage.</summary>
+    public IEnumerable<string> UrgentActions() => Outage is null ? [] : [$"{Outage["message"]} {Outage["remedy"]}"];
+
+    /// <summary>Returns the actions for failing tasks and damaged backups.</summary>
+    public IEnumerable<string> Actions() =>
+    [
+        .. TaskNotes.Failing(Tasks).Take(MaxShown),
+        .. Each(DamagedBackups).Take(MaxShown).Select(static backup =>
+            $"The backup {backup["name"]} of {backup["table"]} is damaged: {backup["damage"]}. Take a new one, "
+            + $"salvage what you need, and delete {backup["arn"]}; see docs/operations/table-backups.md."),
+    ];
+
     /// <summary>Returns the lines to print, which are none for a cluster without tables.</summary>
     public IEnumerable<string> Lines()
     {
         if (Error is not null) yield return $"DynamoDB tables cannot be listed: {Error}";
-        foreach (var line in Lines("DynamoDB tables", Tables).Concat(Lines("Deleted tables", DeletedTables)))
+        var tables = Each(Tables).OrderByDescending(static table => (bool?)table["stream_delayed"]);
+        foreach (var line in Section("DynamoDB tables", [.. tables.Select(Line)])
+            .Concat(Section("Deleted tables", [.. Each(DeletedTables).Select(Line)]))
+            .Concat(Section("Background tasks", [.. Each(Tasks).Select(TaskNotes.Line)])))
             yield return line;
     }
 
-    private static IEnumerable<string> Lines(string title, JsonArray? tables)
+    private static IEnumerable<string> Section(string title, List<string> lines)
     {
-        if (tables is not { Count: > 0 }) yield break;
-        yield return $"{title}: {tables.Count}";
-        foreach (var table in tables.Take(MaxShown).OfType<JsonNode>())
-            yield return $"  {table["name"]}: {string.Join(", ", Describe(table))}";
-        if (tables.Count > MaxShown) yield return $"  and {tables.Count - MaxShown} more; --json lists all of them";
+        if (lines.Count == 0) yield break;
+        yield return $"{title}: {lines.Count}";
+        foreach (var line in lines.Take(MaxShown)) yield return $"  {line}";
+        if (lines.Count > MaxShown) yield return $"  and {lines.Count - MaxShown} more; --json lists all of them";
     }
+
+    private static string Line(JsonNode table) => $"{table["name"]}: {string.Join(", ", Describe(table))}";
 
     private static IEnumerable<string> Describe(JsonNode table)
     {
         if (table["status"] is { } status) yield return $"{status}".ToLowerInvariant();
+        if ((double?)table["unavailable_share"] is > 0 and var share)
+            yield return $"{Math.Max(0.1, 100 * share):0.#}% unavailable";
+        if ((bool?)table["stream_delayed"] == true) yield return "stream delayed";
         if ((long?)table["items"] is { } items) yield return CopyReport.Count(items, "item");
         if ((long?)table["bytes"] is { } bytes) yield return CopyReport.Count(bytes, "byte");
         if ((long?)table["history_bytes"] is > 0 and var history)
             yield return $"{CopyReport.Count(history, "byte")} of history";
         if ((long?)table["backup_bytes"] is > 0 and var backups)
             yield return $"{CopyReport.Count(backups, "byte")} of backups";
-        foreach (var index in (table["indexes"] as JsonArray ?? []).OfType<JsonNode>())
-            yield return $"index {index["name"]}{((bool?)index["backfilling"] == true ? " (backfilling)" : "")}";
+        foreach (var index in Each(table["indexes"]))
+        {
+            var kind = (string?)index["kind"] is { } name and not "colocated" ? $"{name} " : "";
+            yield return $"{kind}index {index["name"]}{((bool?)index["backfilling"] == true ? " (backfilling)" : "")}";
+        }
+
         if (table["ttl_attribute"] is not null) yield return "TTL enabled";
     }
 }

@@ -30,6 +30,9 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     // It exceeds the time that a node takes to give up on an unresponsive member.
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>The <c>table_outage</c> of the last survey, or null if it had none.</summary>
+    public JsonNode? TableOutage { get; private set; }
+
     /// <summary>Returns the body of a successful response, or null if no member has the endpoint.</summary>
     /// <exception cref="CommandFailure">The node does not respond, or reports an error or an unmet condition.</exception>
     public async Task<string?> Get(string path, CancellationToken cancel)
@@ -117,8 +120,11 @@ internal sealed class SafetyClient(NodeClient node, NodeAccess? access)
     {
         try
         {
+            TableOutage = null;
             if (await Get(ReportPath, cancel) is not { } body) return null;
-            var problems = JsonNode.Parse(body)?["problems"] as JsonArray ?? throw new JsonException("it has no problems");
+            var report = JsonNode.Parse(body);
+            TableOutage = report?["table_outage"];
+            var problems = report?["problems"] as JsonArray ?? throw new JsonException("it has no problems");
             return node.Deserialize<List<SafetyFinding>>(problems, ReportPath);
         }
         catch (Exception fault) when (fault is JsonException or CommandFailure { ExitCode: ExitCode.Unavailable })

@@ -6,8 +6,6 @@ namespace Dynamo.DynamoDb;
 /// <summary>The source of a node's <see cref="TableDirectory"/>. It needs no DynamoDB port.</summary>
 internal static class TableSummaries
 {
-    private const int MaxParallelReads = 32;
-
     /// <summary>Makes a node's telemetry read its tables through a port.</summary>
     public static void Attach(NodeTelemetry telemetry, INodePort node)
     {
@@ -17,29 +15,20 @@ internal static class TableSummaries
 
     /// <summary>Returns a table's counts and sizes, or null if they cannot be read.</summary>
     /// <remarks>They are estimates in another partition, whose failure must not hide the table's definition.</remarks>
-    public static async Task<TableStatistics?> TryReadStatistics(INodePort node, TableDefinition table)
-    {
-        try
-        {
-            return await TableStatistics.Read(node, table).ConfigureAwait(false);
-        }
-        catch (ApiException)
-        {
-            return null;
-        }
-    }
+    public static Task<TableStatistics?> TryReadStatistics(INodePort node, TableDefinition table) =>
+        OrNull(TableStatistics.Read(node, table));
 
     private static async Task<TableListing> Read(INodePort node, Catalog catalog, bool withHistories)
     {
         try
         {
-            List<TableSummary> summaries = [];
             var all = await catalog.List().ConfigureAwait(false);
-            var histories = withHistories ? TryReadHistories(node, catalog, all) : null;
-            foreach (var tables in all.Chunk(MaxParallelReads))
-                summaries.AddRange(await Task.WhenAll(tables.Select(t => Summarize(node, t))).ConfigureAwait(false));
-            return new TableListing([.. summaries])
+            var histories = withHistories ? OrNull(ReadHistories(node, catalog, all)) : null;
+            var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
+            var states = all.Count == 0 ? null : await OrNull(new SweepStore(node).ReadStates()).ConfigureAwait(false);
+            return new TableListing([.. all.Select(table => Summarize(table, states))])
             {
+                DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),
             };
         }
@@ -49,16 +38,13 @@ internal static class TableSummaries
         }
     }
 
-    // The logs are in other partitions, whose failure must not hide the tables.
-    private static async Task<ImmutableSortedDictionary<string, HistorySummary>?> TryReadHistories(
-        INodePort node, Catalog catalog, IEnumerable<TableDefinition> tables)
+    // Everything but the definitions can be in other partitions, whose failure must not hide the tables.
+    private static async Task<T?> OrNull<T>(Task<T> reading)
+        where T : class
     {
         try
         {
-            var sizes = await Histories.ReadSizes(node, catalog, tables).ConfigureAwait(false);
-            return sizes.Where(static size => size.LogBytes + size.BackupBytes > 0).ToImmutableSortedDictionary(
-                static size => size.Table, static size => new HistorySummary(size.LogBytes, size.BackupBytes),
-                StringComparer.Ordinal);
+            return await reading.ConfigureAwait(false);
         }
         catch (ApiException)
         {
@@ -66,12 +52,32 @@ internal static class TableSummaries
         }
     }
 
-    private static async Task<TableSummary> Summarize(INodePort node, TableDefinition table)
+    private static async Task<ImmutableSortedDictionary<string, HistorySummary>> ReadHistories(
+        INodePort node, Catalog catalog, IEnumerable<TableDefinition> tables)
     {
-        var statistics = await TryReadStatistics(node, table).ConfigureAwait(false);
+        var sizes = await Histories.ReadSizes(node, catalog, tables).ConfigureAwait(false);
+        return sizes.Where(static size => size.LogBytes + size.BackupBytes > 0).ToImmutableSortedDictionary(
+            static size => size.Table, static size => new HistorySummary(size.LogBytes, size.BackupBytes),
+            StringComparer.Ordinal);
+    }
+
+    private static ImmutableArray<DamagedBackup> DamagedIn(IEnumerable<TableDefinition> archive) =>
+    [
+        .. from backup in archive
+           where backup is { IsBackup: true, Archived.Damage: not null }
+           select new DamagedBackup(backup.Name, backup.Archived!.Name, backup.BackupArn, backup.Archived.Damage!),
+    ];
+
+    private static TableSummary Summarize(TableDefinition table, Dictionary<string, SweepState>? states)
+    {
+        var statistics = states?.GetValueOrDefault(table.Id, SweepState.Initial).Statistics;
         return new TableSummary(
             table.Name, table.Id, table.Status, [.. table.Keys.Select(static key => key.Name)], statistics?.ItemCount,
             statistics?.SizeBytes, table.TimeToLive?.Attribute,
-            [.. table.Indexes.Select(static i => new IndexSummary(i.Name, i.IsLocal, i.IsBackfilling))]);
+            [.. table.Indexes.Select(static i => new IndexSummary(i.Name, i.IsLocal, i.IsBackfilling))])
+        {
+            Arn = table.Arn,
+            HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
+        };
     }
 }

@@ -27,6 +27,9 @@ internal static class SafetyEndpoints
                 json.WriteString("message", problem.Message);
                 json.WriteString("remedy", problem.Remedy);
             });
+            if (TableOutage.Of(report.Outages, ctx.Node.Ring) is not { } outage) return;
+            json.WritePropertyName("table_outage");
+            outage.Write(json);
         }).ConfigureAwait(false);
     }
 

@@ -28,12 +28,40 @@ internal static class TablesEndpoint
             json.WriteString("name", deleted.Key);
             WriteSizes(json, deleted.Value);
         });
+
+        // Commands show only the first tasks, and routine ones are many.
+        var tasks = listing.Tasks.OrderBy(static task => (task.LastError is null, task.Kind == "check"));
+        json.WriteObjects("tasks", tasks, task => WriteTask(json, task));
+        json.WriteObjects("damaged_backups", listing.DamagedBackups, backup =>
+        {
+            json.WriteString("table", backup.Table);
+            json.WriteString("name", backup.Name);
+            json.WriteString("arn", backup.Arn);
+            json.WriteString("damage", backup.Damage);
+        });
+        if (ctx.Node.View() is not { FormatLevel: >= GroupOwners.Level } view) return;
+        var owners = GroupOwners.Of(view, TableType.CatalogKey("any"));
+        json.WriteStrings("catalog_owners", owners.Select(static owner => owner.Name));
     });
+
+    private static void WriteTask(Utf8JsonWriter json, TaskSummary task)
+    {
+        json.WriteString("kind", task.Kind);
+        json.WriteString("table", task.Table);
+        json.WriteNumber("items", task.Items);
+        if (task.Progress is { } progress) json.WriteNumber("progress", progress);
+        if (task.ItemsPerSecond is { } rate) json.WriteNumber("items_per_second", rate);
+        if (task.EstimatedEnd is { } end) json.WriteString("estimated_end", end.UtcDateTime);
+        if (task.LastError is { } error) json.WriteString("last_error", error);
+        if (task.FailingSince is { } since) json.WriteString("failing_since", since.UtcDateTime);
+    }
 
     private static void WriteTable(Utf8JsonWriter json, TableSummary table, HistorySummary? history)
     {
         json.WriteString("name", table.Name);
         json.WriteString("id", table.Id);
+        json.WriteString("arn", table.Arn);
+        json.WriteBoolean("stream", table.HasStream);
         json.WriteString("status", table.Status);
         json.WriteStrings("keys", table.Keys);
         if (table.Items is { } items) json.WriteNumber("items", items);
@@ -45,6 +73,8 @@ internal static class TablesEndpoint
             json.WriteString("name", index.Name);
             json.WriteBoolean("local", index.IsLocal);
             json.WriteBoolean("backfilling", index.IsBackfilling);
+            if (index.Kind is { } kind) json.WriteString("kind", kind);
+            if (index.HotKeyShare is { } share) json.WriteNumber("hot_key_share", share);
         });
     }
 

@@ -140,7 +140,7 @@ function addStatusBanners(addBanner) {
   if (joiners.length > 0) addBanner("busy", h("b", null, `${cluster.self} cannot reach ${joiners.join(" and ")} yet. `),
     "The change waits until the new node is running and has acknowledged it.");
   if (downMembers.length > 0) addBanner("bad", h("b", null, `${cluster.self} cannot reach ${downMembers.join(" and ")}. `),
-    "Reads and writes continue on fallback nodes, which hand off their hints once the owner is reachable again.");
+    "Reads and writes of ordinary buckets continue on fallback nodes, which hand off their hints once the owner is reachable again.");
   addLinkBanner(state.link, addBanner);
   const { next, transfers_left: left } = cluster.membership ?? {};
   if (next) addBanner("busy", h("b", null, "The ring is changing. "), left > 0 ? `${plural(left, "exchange")} left at this node. ` : "",

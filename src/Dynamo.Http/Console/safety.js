@@ -1,11 +1,14 @@
 // Shows whether every node has its data, and whether one of them may be stopped.
 import { $, h, show } from "./dom.js";
+import { TABLE_TYPE } from "./dynamodb.js";
+import { setOutage } from "./table-health.js";
 
 const urgent = ["majority_lost", "no_majority"];
 const catchingUp = ["refilling", "groups_missing"];
 
 // report is the latest /admin/safety response, or null if the request failed.
 export function drawSafety(report) {
+  setOutage(report);
   const reasons = report?.problems.map((problem) => problem.message) ?? ["The members could not be surveyed."];
   show($("safety"), report?.safe_to_stop
     ? [h("b", null, "Safe to stop one node. "), "Every node has its data."]
@@ -14,7 +17,9 @@ export function drawSafety(report) {
 
 export function addSafetyBanners(report, addBanner) {
   const problems = report?.problems ?? [];
-  for (const { message, remedy } of problems.filter(({ kind }) => urgent.includes(kind)))
+  const outage = report?.table_outage;
+  const isExplained = ({ kind, type }) => kind === "no_majority" && type === TABLE_TYPE && outage?.start.length > 0;
+  for (const { message, remedy } of [...outage ? [outage] : [], ...problems.filter((problem) => urgent.includes(problem.kind) && !isExplained(problem))])
     addBanner("bad", h("b", null, `${message} `), remedy);
   // A membership change has its own banner.
   if (problems.some(({ kind }) => kind === "ring_changing" || kind === "majority_lost")) return;

@@ -3,24 +3,26 @@ import { h, show, table as grid } from "./dom.js";
 import { call, indexesOf, keysOf, streamViews, timeOf, typeNames } from "./dynamodb.js";
 import { bytes, count } from "./format.js";
 import { card } from "./forms.js";
+import { indexChips, indexKind } from "./table-health.js";
 
 const MAX_COUNTED = 1000;
+const RECOUNT_MS = 5000;
 
 export function detailsTab(page) {
   const content = h("div", { id: "table-facts" });
   const element = card("details", "Details", content);
   let scan = null;
-  let isCounting = false;
-  const draw = () => show(content, facts(page, scan), indexes(page.table));
+  let countAt = 0;
+  const draw = () => show(content, facts(page, scan), indexes(page));
 
   // The sweep's count lags behind writes, which is most confusing in a small table that has just been filled.
   async function update() {
     draw();
-    if (element.hidden || isCounting) return;
-    isCounting = true;
+    if (element.hidden || performance.now() < countAt) return;
+    countAt = Infinity;
     scan = page.table.ItemCount > MAX_COUNTED ? null
       : await call("Scan", { TableName: page.name, Select: "COUNT", Limit: MAX_COUNTED }).catch(() => null);
-    isCounting = false;
+    countAt = performance.now() + RECOUNT_MS;
     if (page.table) draw();
   }
 
@@ -57,9 +59,15 @@ export function recoveryWindow(recovery) {
 
 const projections = { ALL: () => "all attributes", KEYS_ONLY: () => "keys", INCLUDE: (names) => `keys, ${names.join(", ")}` };
 
-const indexes = (table) => indexesOf(table).length > 0 && h("div", { class: "scrolls" }, grid("indexes", [
+function describeKind(table, index, listing) {
+  const listed = listing?.tables.find(({ name }) => name === table.TableName)?.indexes.find(({ name }) => name === index.IndexName)
+    ?? { local: !index.IndexStatus, backfilling: index.Backfilling };
+  return [indexKind(listed), indexChips(listed)];
+}
+
+const indexes = ({ table, listing }) => indexesOf(table).length > 0 && h("div", { class: "scrolls" }, grid("indexes", [
   { title: "Index", cell: (index) => index.IndexName },
-  { title: "Kind", cell: (index) => [index.IndexStatus ? "global " : "local", index.Backfilling && h("span", { class: "chip busy" }, "backfilling")] },
+  { title: "Kind", cell: (index) => describeKind(table, index, listing) },
   { title: "Partition key", cell: (index) => describeKeys(keysOf(table, index), false) },
   { title: "Sort key", cell: (index) => describeKeys(keysOf(table, index), true) },
   { title: "Projection", cell: ({ Projection }) => projections[Projection.ProjectionType](Projection.NonKeyAttributes) },

@@ -7,6 +7,7 @@ import { itemsTab, statementTab } from "./queries.js";
 import { deletedTableView, recoveryTab } from "./recovery.js";
 import { streamTab } from "./stream.js";
 import { detailsTab } from "./table-details.js";
+import { healthCards, outageChips } from "./table-health.js";
 
 const REFRESH_MS = 10000;
 
@@ -24,6 +25,8 @@ export class TablePage {
   recovery = null;
   // The backups and deleted tables with this name.
   backups = [];
+  // The last /admin/tables response, or null.
+  listing = null;
   isClosed = false;
   #deletedView = null;
   #tab = "";
@@ -37,6 +40,7 @@ export class TablePage {
   #summary = h("div", { id: "table-notices", class: "cards" }, h("p", { class: "quiet" }, "Reading the table …"));
   #links = h("p", { class: "tabs", id: "table-tabs" });
   #content = h("div");
+  #health = h("div", { id: "table-health", class: "contents" });
 
   constructor(name, tab, query) {
     this.name = name;
@@ -44,7 +48,7 @@ export class TablePage {
       h("div", { class: "table-head" },
         h("div", { class: "pager crumbs" }, h("a", { href: "#tables" }, "Tables"), "/", h("h3", { id: "head-table", tabindex: -1 }, name), this.#state),
         this.#links),
-      this.#summary, this.#content);
+      this.#summary, this.#content, this.#health);
     this.openTab(tab, query);
   }
 
@@ -75,8 +79,23 @@ export class TablePage {
     return `#tables/${this.name}/${tab}${this.#queries.get(tab) ? `?${this.#queries.get(tab)}` : ""}`;
   }
 
+  // A listing covers all tables, so it is fetched only while the page shows a part of it.
+  get needsListing() {
+    return this.#tab === "details" || this.table?.TableStatus === "CREATING";
+  }
+
+  setListing(listing) {
+    this.listing = listing;
+    this.#draw();
+  }
+
+  #drawState() {
+    show(this.#state, this.table && [statusChip(this.table.TableStatus), outageChips(this.table.StreamSpecification?.StreamEnabled)]);
+  }
+
   #draw() {
-    show(this.#state, this.table && statusChip(this.table.TableStatus));
+    this.#drawState();
+    show(this.#health, this.needsListing && healthCards(this.listing, this.name));
     show(this.#links, this.table && [...tabs].map(([id, [title]]) =>
       h("a", { href: this.#addressOf(id), "aria-current": id === this.#tab && "true" }, title)));
     if (!this.table) return;
@@ -94,6 +113,7 @@ export class TablePage {
   }
 
   refreshIfDue() {
+    this.#drawState();
     if (performance.now() >= this.#dueAt) this.refresh();
   }
 

@@ -3,6 +3,7 @@ import { $, h, show, table } from "./dom.js";
 import { request } from "./api.js";
 import { bytes, count } from "./format.js";
 import { button, statusChip } from "./forms.js";
+import { healthCards, indexChips, indexKind, outageChips } from "./table-health.js";
 import { TablePage } from "./table-page.js";
 
 const FIRST_ROWS = 100;
@@ -22,6 +23,7 @@ export function openTables(path, query) {
   $("table-page").hidden = !name;
   if (isOpenTable(name)) {
     page.openTab(tab, query);
+    refreshTables();
     return;
   }
   page?.close();
@@ -34,8 +36,8 @@ export function openTables(path, query) {
 // The catalog needs a majority, so it is fetched beside the poll, and only while this view is visible.
 export function refreshTables() {
   if ($("view-tables").hidden) return;
-  if (page) page.refreshIfDue();
-  else if (!list.isFetching && performance.now() >= list.dueAt) fetchList();
+  page?.refreshIfDue();
+  if ((!page || page.needsListing) && !list.isFetching && performance.now() >= list.dueAt) fetchList();
 }
 
 async function fetchList() {
@@ -43,12 +45,17 @@ async function fetchList() {
   list.isFetching = true;
   list.dueAt = Infinity;
   try {
-    ({ tables: list.tables, deleted_tables: list.deleted = [] } = await request("/admin/tables"));
+    const listing = await request("/admin/tables");
+    ({ tables: list.tables, deleted_tables: list.deleted = [] } = listing);
+    show($("tables-health"), healthCards(listing));
+    page?.setListing(listing);
     drawList();
     // The user may have created or deleted a table meanwhile, which makes the next listing due at once.
     list.dueAt = Math.min(list.dueAt, performance.now() + REST_FACTOR * (performance.now() - startedAt));
   } catch (error) {
     list.tables = null;
+    show($("tables-health"));
+    page?.setListing(null);
     list.dueAt = 0;
     show($("tables"), h("p", { class: "wrong", role: "alert" }, `The tables cannot be listed: ${error.message}`));
   } finally {
@@ -78,12 +85,11 @@ function showAll() {
 
 $("table-filter").oninput = drawList;
 
-const describeIndex = ({ name, local, backfilling }) => h("div", null,
-  `${name} (${local ? "local" : "global"}) `, backfilling && h("span", { class: "chip busy" }, "backfilling"));
+const describeIndex = (index) => h("div", null, `${index.name} (${indexKind(index)})`, indexChips(index));
 
 const columns = [
   { title: "Table", cell: ({ name }) => h("a", { href: `#tables/${name}` }, name) },
-  { title: "State", cell: ({ status }) => statusChip(status) },
+  { title: "State", cell: ({ status, stream }) => [statusChip(status), outageChips(stream)] },
   { title: "Key", cell: ({ keys }) => keys.join(", ") },
   { title: "Items", class: "number", cell: ({ items }) => (items === 0 ? h("span", { class: "quiet" }, "none counted") : items ? count(items) : "–") },
   { title: "Size", class: "number", cell: (row) => (row.bytes ? bytes(row.bytes) : "–") },

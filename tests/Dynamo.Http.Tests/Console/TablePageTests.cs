@@ -43,7 +43,8 @@ public sealed partial class TablePageTests(ConsoleFixture fixture, TableCluster 
         await OpenTab(page, "Details");
         await Expect(page["table-facts"].Locator("dd:nth-child(2)")).ToContainTextAsync(
             ["customer (string)", "number (number)", "30", "until", "off"]);
-        await Expect(page["table-facts"].Locator("tbody tr")).ToContainTextAsync("by-statusglobal status (string)none");
+        await Expect(page["table-facts"].Locator("tbody tr > *"))
+            .ToContainTextAsync(["by-status", "global", "status (string)", "none"]);
         await Inspect(page, "table-details");
         await OpenTab(page, "Items");
         await Expect(page["head-items"]).ToHaveTextAsync("25 items on page 1");

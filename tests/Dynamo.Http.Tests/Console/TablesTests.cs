@@ -1,5 +1,7 @@
 using Dynamo.Core;
 using Dynamo.DynamoDb;
+using Dynamo.Http;
+using Dynamo.Telemetry;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
@@ -9,6 +11,45 @@ namespace Dynamo.Console.Tests;
 [Trait("Speed", "Slow")]
 public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
+    [BrowserFact]
+    public async Task Outages_tasks_and_the_kinds_of_indexes_are_shown()
+    {
+        await using var cluster = await World.Start();
+        var node = cluster["node1"];
+        var catalog = new Catalog(node.Port, TimeProvider.System);
+        await Eventually("the type exists", async () => await catalog.TryCreateType() is null);
+        await catalog.Create(new TableDefinition("orders", "1", new("id", AttributeType.S), null));
+        var index = new IndexSummary("by-state", false, false) { Kind = "partitioned", HotKeyShare = 0.6 };
+        var orders = new TableSummary("orders", "1", "ACTIVE", ["id"], 5000, 90_000, null, [index]);
+        var time = new DateTimeOffset(2030, 1, 2, 3, 4, 5, TimeSpan.Zero);
+        node.Port.Telemetry()!.Tables.Source = _ => Task.FromResult(new TableListing([orders with { HasStream = true }])
+        {
+            Tasks =
+            [
+                new("backfill", "orders") { Progress = 0.25, Items = 1250, ItemsPerSecond = 800, EstimatedEnd = time },
+                new("expiry", "carts") { LastError = "node2: <b>timed out</b>", FailingSince = time },
+            ],
+            DamagedBackups = [new("carts", "nightly", "arn", "it lacks 2 items")],
+        });
+        var page = await Open();
+        await page.Go(node.Url, "tables/orders/details");
+        await Expect(page["table-health"].Locator("td"))
+            .ToHaveTextAsync(["backfill", "25%", "1,250", "800", "2030-01-02 03:04:05 UTC", "–"]);
+        await page.Screenshot("table-tasks");
+
+        await page.Go(node.Url, "tables");
+        cluster.Kill("node2");
+        cluster.Kill("node3");
+
+        await Expect(page["banners"]).ToContainTextAsync("has no majority. Start node2 or node3 to end this.");
+        await Expect(page["tables"]).ToContainTextAsync("100% unavailable stream delayed");
+        await Expect(page["tables"]).ToContainTextAsync("by-state (global, partitioned) one key has 60%");
+        await Expect(page["tables-health"]).ToContainTextAsync("The backup nightly of carts is damaged");
+        await Expect(page["tables-health"].Locator("td")).ToContainTextAsync(["expiry failing", "<b>timed out</b>"]);
+        await TablePageTests.Inspect(page, "table-health");
+        Assert.Empty(page.Errors);
+    }
+
     [BrowserFact]
     public async Task A_thousand_tables_are_listed_with_their_keys_and_indexes_and_not_as_buckets()
     {

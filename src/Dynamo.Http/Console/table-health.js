@@ -1,0 +1,45 @@
+// The outages, background tasks and damaged backups of tables.
+import { bar, h, table } from "./dom.js";
+import { count, rate } from "./format.js";
+import { card } from "./forms.js";
+
+let outage = null;
+
+// report is the latest /admin/safety response, or null.
+export const setOutage = (report) => { outage = report?.table_outage; };
+
+const chip = (kind, text) => [" ", h("span", { class: `chip ${kind}` }, text)];
+
+export const outageChips = (hasStream) => outage && [
+  chip("bad", `${Math.max(0.1, Math.round(1000 * outage.unavailable_share) / 10)}% unavailable`), hasStream && chip("busy", "stream delayed"),
+];
+
+export const indexChips = ({ kind, backfilling, hot_key_share: hot }) => [
+  backfilling && chip("busy", "backfilling"), kind === "converting" && chip("busy", "converting"),
+  hot && kind !== "colocated" && chip("bad", `one key has ${Math.round(100 * hot)}%`),
+];
+
+export const indexKind = ({ local, kind }) => (local ? "local" : kind && kind !== "converting" ? `global, ${kind}` : "global");
+
+const MAX_TASKS = 20;
+const timeOf = (text) => `${text.slice(0, 19).replace("T", " ")} UTC`;
+
+const taskColumns = [
+  { title: "Table", cell: (task) => task.table },
+  { title: "Task", cell: (task) => [task.kind, task.failing_since && chip("bad", "failing")] },
+  { title: "Progress", cell: ({ progress }) => (progress === undefined ? "–" : [bar(progress, 1), `${Math.floor(100 * progress)}%`]) },
+  { title: "Items", class: "number", cell: (task) => count(task.items) },
+  { title: "Items/s", class: "number", cell: (task) => rate(task.items_per_second ?? null) },
+  { title: "Estimated end", cell: (task) => (task.estimated_end ? timeOf(task.estimated_end) : "–") },
+  { title: "Last error", cell: (task) => (task.last_error ? h("span", { class: "wrong" }, task.last_error) : "–") },
+];
+
+// Returns the parts of an /admin/tables response about the table with a name, or about all tables.
+export function healthCards(listing, name) {
+  const [tasks, damaged] = [listing?.tasks, listing?.damaged_backups].map((all = []) => all.filter((row) => !name || row.table === name));
+  return [
+    damaged.map((backup) => h("p", { class: "banner bad" }, h("b", null, `The backup ${backup.name} of ${backup.table} is damaged: `), `${backup.damage}.`)),
+    tasks.length > 0 && card(name ? "table-tasks" : "tasks", "Background tasks", table("tasks", taskColumns, tasks.slice(0, MAX_TASKS), () => null),
+      tasks.length > MAX_TASKS && h("p", { class: "quiet" }, `And ${count(tasks.length - MAX_TASKS)} more.`)),
+  ];
+}

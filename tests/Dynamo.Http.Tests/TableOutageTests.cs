@@ -1,0 +1,31 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Dynamo.Core;
+
+namespace Dynamo.Http.Tests;
+
+public sealed class TableOutageTests
+{
+    // A group is the number of voters that it is missing, followed by those that are down. The first has the catalog.
+    [Theory]
+    [InlineData("1ab 1ab", "Start a or b to end this.")]
+    [InlineData("1ab 1bc", "Start b to end this.")]
+    [InlineData("2abc 1ad 1ce", "Start a and c to end this.")]
+    [InlineData("1ab 2c", "Start a or b to end this in all but 1 of the partitions")]
+    [InlineData("1", "Starting nodes is not enough")]
+    public void The_remedy_names_only_the_nodes_that_are_needed(string groups, string remedy)
+    {
+        Assert.True(Founding.TryCreate("c", 8, 3, [new RingMember(new NodeId("a"))], out var founding, out _));
+        var ring = founding.ToRing();
+        var outages = groups.Split(' ').Select((group, i) => new GroupOutage(
+            TableType.Name, new PartitionId((GroupOwners.CatalogPartition(ring).Index + i) % 8),
+            [.. group[1..].Select(static name => new NodeId($"{name}"))], group[0] - '0'));
+        using var body = new MemoryStream();
+
+        using (var writer = new Utf8JsonWriter(body)) TableOutage.Of(outages, ring)!.Write(writer);
+
+        var json = JsonNode.Parse(body.ToArray())!;
+        Assert.StartsWith(remedy, (string?)json["remedy"]);
+        Assert.Equal(1, (double?)json["unavailable_share"]);
+    }
+}
