@@ -10,6 +10,8 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
 {
     public override bool IsReadOnly => false;
 
+    private Key GenerationKey => LogShard.GenerationKey(request.Type);
+
     public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
         base.OnMessage(from, message, now, effects);
@@ -23,21 +25,26 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
     protected override void Begin()
     {
         Recover();
-        WakeAt(RequestDeadline, () => Result ??= LossRecovery.NotLoaded(Node.Self));
+        WakeAt(RequestDeadline, () => Result ??= IsIdle ? LossRecovery.NotLoaded(Node.Self) : NotReset());
     }
 
-    private void Recover() =>
-        Effects.Send(Node.Self, new AcceptLoss(Origin.Id, request.Type, (RequestDeadline - Now) * 0.9));
+    private void Recover() => Effects.Send(
+        Node.Self,
+        new AcceptLoss(Origin.Id, request.Type, Now < RequestDeadline ? (RequestDeadline - Now) * 0.9 : default));
 
     // Unlike a plain write, a compare-and-set that is delayed cannot replace the generation of a later loss.
-    private void StoreGeneration(ConsistentOperation swap) => Call(LogShard.GenerationKey(request.Type), swap, result =>
+    // It may outlast the request, so that the next one can continue from there however slow the disks are.
+    private void StoreGeneration(ConsistentOperation swap) => CallToCleanUp(GenerationKey, swap, result =>
     {
         if (result.Failure is not null)
-            Result ??= new NotReady($"The change logs of {request.Type} have not been reset yet. Repeat the request.");
+            Result ??= NotReset();
         else if (swap.Value!.Equals(result.Record.Siblings[0].Value))
             Recover();
         else
             StoreGeneration(
                 swap with { Condition = WriteCondition.Unchanged, Version = ConsistentRow.VersionOf(result.Record) });
     });
+
+    private NotReady NotReset() =>
+        new($"The change logs of {request.Type} have not been reset yet. Repeat the request.");
 }

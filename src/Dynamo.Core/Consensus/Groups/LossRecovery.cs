@@ -15,9 +15,7 @@ internal sealed class LossRecovery(
     private readonly Instant _deadline = node.Now + request.Remaining;
     private readonly SortedDictionary<NodeId, GroupSurveyReply?> _members = [];
 
-    // By partition: the epoch in which the group was found lost before this request stored a generation.
-    private readonly Dictionary<int, int> _renewedFor =
-        unconfirmed.GetValueOrDefault(type.Name) is { } own && own.RenewedBy == request.Id ? new(own.LostIn) : [];
+    private readonly LossRenewal? _renewal = unconfirmed.GetValueOrDefault(type.Name)?.RenewalFor(request.Id, node);
 
     // By partition: the epoch in which the previous survey found the group lost.
     private readonly Dictionary<int, int> _lostIn = unconfirmed.Remove(type.Name, out var found) ? found.LostIn : [];
@@ -43,7 +41,7 @@ internal sealed class LossRecovery(
         }
         else if (Node.Now >= _deadline)
         {
-            unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null);
+            unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null, _renewal);
             Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request."));
         }
         else
@@ -104,6 +102,7 @@ internal sealed class LossRecovery(
         var replies = _members.ToDictionary(static member => member.Key, static member => member.Value!);
         var group = new GroupCensus(replies, offset, unknown: new SortedSet<NodeId>());
         if (partition == _generationPartition) _isGenerationServed = group.HasMajority;
+        if (group.HasMajority) _renewal?.LostIn.Remove(partition);
         if (group.HasMajority) return;
         _notServing++;
 
@@ -122,12 +121,12 @@ internal sealed class LossRecovery(
     // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own
     // group is lost, it cannot be read until that group is forced, which changes it.
     private bool MayForce() => Node.View.FormatLevel < LogId.Level || _confirmed.ContainsKey(_generationPartition)
-        || _confirmed.All(lost => _renewedFor.GetValueOrDefault(lost.Key, -1) == lost.Value.Epoch);
+        || _confirmed.All(lost => _renewal?.LostIn.GetValueOrDefault(lost.Key, -1) == lost.Value.Epoch);
 
     private void Force(PartitionId partition, GroupConfiguration latest)
     {
         var (ringNumber, ring) = GroupConfiguration.TargetRingOf(Node.View);
-        var owners = ring.PreferenceList(partition, type.NVal);
+        var owners = GroupOwners.Of(ring, type, partition, Node.View.FormatLevel);
 
         // The next epoch may have been chosen already, and the lost stores may have known later ones. Counting the
         // minutes overtakes those too, so that versions keep growing.
@@ -152,4 +151,20 @@ internal sealed class LossRecovery(
 /// <summary>The findings that a <see cref="LossRecovery"/> leaves for the next.</summary>
 /// <param name="LostIn">By partition: the epoch in which the last survey found the group lost.</param>
 /// <param name="RenewedBy">The request that continues only once it has stored a new generation, or null.</param>
-internal sealed record LossFindings(Dictionary<int, int> LostIn, RequestId? RenewedBy);
+/// <param name="Renewal">The generation that an earlier request has stored, or null.</param>
+internal sealed record LossFindings(Dictionary<int, int> LostIn, RequestId? RenewedBy, LossRenewal? Renewal = null)
+{
+    // A renewal expires, because its groups could regain their disks and be lost again within their epochs.
+    private const int RequestTimeoutsToKeep = 12;
+
+    /// <summary>Returns the renewal on which a request may rely, or null.</summary>
+    public LossRenewal? RenewalFor(RequestId request, ConsensusNode node) =>
+        RenewedBy == request ? new LossRenewal(new(LostIn), node.MonotonicTime())
+        : node.MonotonicTime() - Renewal?.At < node.Settings.RequestTimeout * RequestTimeoutsToKeep ? Renewal
+        : null;
+}
+
+/// <summary>A change of the generation, after which the groups that were already lost may be forced.</summary>
+/// <param name="LostIn">By partition: the epoch in which the group was found lost before the change.</param>
+/// <param name="At">The monotonic time of the change.</param>
+internal sealed record LossRenewal(Dictionary<int, int> LostIn, TimeSpan At);

@@ -59,6 +59,22 @@ public class GenerationTests
         Assert.Equal(generation, Current());
     }
 
+    [Fact]
+    public void Requests_that_are_too_short_for_all_steps_continue_one_another()
+    {
+        LoseTwoDisks(losesGeneration: false);
+        foreach (var node in _c.Cluster.Nodes) _c.Cluster.SyncTimes[node] = TimeSpan.FromMilliseconds(300);
+        var brief = Accept with { Timeout = TimeSpan.FromMilliseconds(800) };
+
+        for (var attempt = 0; _c.Cluster.Execute(Survivor, brief) is not Stored; attempt++)
+        {
+            Assert.InRange(attempt, 0, 10);
+            _c.Run(2);
+        }
+
+        Assert.NotEqual(0, Current());
+    }
+
     private long Current() => new LogClient(_c).Extent().Generation;
 
     private bool HasForcedGroup(NodeId node) => Enumerable.Range(0, _c.Cluster.Ring.PartitionCount)
