@@ -44,7 +44,7 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
         {
             // Deleting a table or its history takes new definitions, claims and checkpoints.
             if (TableType.IsMetadata(key.Bucket)) continue;
-            var owners = view.Ring.PreferenceList(view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
+            var owners = GroupOwners.Of(view, key);
             var majority = (owners.Length / 2) + 1;
 
             // The pages of a change log are spread over all partitions.

@@ -263,24 +263,35 @@ internal sealed class ConsensusMachine : INodeMachine
         if (call.Operation.IsWrite && !_tickets.TryUse(from, call.Ticket)) return;
 
         var pending = new PendingOperation(from, call, _node.Now + call.Remaining);
-        if (_node.IsStoreCold) StartAfterPrefetch(call, pending);
-        else StartOperation(call.Key, pending);
+        if (_node.IsStoreCold) StartAfterPrefetch(from, call, pending);
+        else StartOperation(from, call, pending);
     }
 
-    private void StartAfterPrefetch(ConsistentCall call, PendingOperation pending)
+    private void StartAfterPrefetch(NodeId from, ConsistentCall call, PendingOperation pending)
     {
         var isAdmitted = TryRunAfterPrefetch(call, () =>
         {
             if (_node.Now > pending.Deadline) pending.Respond(_node, CallStatus.Busy);
-            else StartOperation(call.Key, pending);
+            else StartOperation(from, call, pending);
         });
         if (!isAdmitted) pending.Respond(_node, CallStatus.Busy);
     }
 
-    private void StartOperation(Key key, PendingOperation pending)
+    private void StartOperation(NodeId from, ConsistentCall call, PendingOperation pending)
     {
-        if (GroupOf(key) is { } group) group.Proposer.Start(key, pending);
-        else pending.Respond(_node, CallStatus.NotVoter);
+        if (GroupOf(call.Key) is not { } group)
+        {
+            pending.Respond(_node, CallStatus.NotVoter);
+        }
+        else if (!(call.Operation.Range is null ? group.IsVoting : group.ReadsRanges()) && group.MovesGradually)
+        {
+            var rejection = call.Reply(CallStatus.NotVoter, _node.Session);
+            _node.Send(from, rejection with { Voters = [.. group.Configuration.Nodes] });
+        }
+        else
+        {
+            group.Proposer.Start(call.Key, pending);
+        }
     }
 
     // Makes a key the subject of the step. Returns null if this node takes no part in it.

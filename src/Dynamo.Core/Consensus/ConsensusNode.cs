@@ -81,6 +81,8 @@ internal sealed class ConsensusNode
     /// <summary>The same for its reads, which need no sync.</summary>
     public ResponseTime Reads => field ??= new ResponseTime(Settings);
 
+    public RecentAccepts RecentAccepts => field ??= new RecentAccepts(this);
+
     public RowThrottle RowThrottle { get; }
 
     public StalledRows Stalled { get; }
@@ -144,7 +146,6 @@ internal sealed class ConsensusNode
         var id = new WriteId(++_lastWriteId);
         _pendingWrites.Add(id, (onDurable, Scope));
         Effects.Write(id, changes);
-        if (changes.Count > 0) Guard?.OnStoreChanged();
     }
 
     /// <summary>The durability barrier: runs an action once all writes started so far are durable.</summary>

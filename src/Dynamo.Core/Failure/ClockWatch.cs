@@ -20,6 +20,9 @@ public sealed class ClockWatch
     // Members queried per gossip round, and rounds between two queries to one member (fewer if it has not responded).
     private const int MaxQueriesPerRound = 8, RoundsBetweenQueries = 5;
 
+    // Known clocks are queried at a lower rate, so that idle traffic stops growing at about twenty nodes.
+    private const int MaxRefreshesPerRound = 4;
+
     // Scheduling delays make measurements no more precise than this.
     private static readonly TimeSpan Precision = TimeSpan.FromSeconds(1);
     private readonly NodeId _self;
@@ -111,7 +114,9 @@ public sealed class ClockWatch
         _round++;
         if (!IsEnabled) return;
         foreach (var (node, member) in _members.Where(m => m.Value.NextQueryRound <= _round)
-            .OrderBy(static m => m.Value.NextQueryRound).Take(MaxQueriesPerRound).ToList())
+            .OrderBy(static m => m.Value.NextQueryRound)
+            .Where(static (m, place) => place < MaxRefreshesPerRound || m.Value.Ahead is null || m.Value.IsSkewed)
+            .Take(MaxQueriesPerRound).ToList())
         {
             member.NextQueryRound = _round + Math.Min(++member.QueryCount, RoundsBetweenQueries);
             effects.Send(node, new ClockAsk(now));

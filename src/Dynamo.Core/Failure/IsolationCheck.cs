@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>Decides whether a node reaches too few replicas to be worth sending requests for consistent keys.</summary>
+/// <summary>Decides whether a node reaches too few replicas to be worth sending requests for tables.</summary>
 /// <param name="nVal">The replication factor of the keys.</param>
 internal sealed class IsolationCheck(int nVal)
 {
@@ -40,7 +40,7 @@ internal sealed class IsolationCheck(int nVal)
     private int PercentServed(ClusterView view, Ring ring)
     {
         var served = Enumerable.Range(0, ring.PartitionCount)
-            .Select(index => ring.PreferenceList(new PartitionId(index), nVal))
+            .Select(index => GroupOwners.Of(ring, TableType.Name, nVal, new PartitionId(index), view.FormatLevel))
             .Count(owners => 2 * owners.Count(IsReachable) > owners.Length);
         return 100 * served / ring.PartitionCount;
 

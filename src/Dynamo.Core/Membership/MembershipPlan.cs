@@ -216,6 +216,11 @@ internal static class PlanDetails
                     + "the change will wait until it returns or is removed.");
         }
 
+        foreach (var row in nodes.Where(row => !changes.IsEmpty && row.State == PlannedState.Staying))
+            if (isReachable?.Invoke(row.Node) == false)
+                warnings.Add($"{row.Node} is unreachable, and the change will wait for it. "
+                    + $"Start it, or run 'dynamo cluster remove {row.Node}' if it is lost for good.");
+
         if (members.Length < n)
             warnings.Add($"The ring will have {Count(members.Length, "node")}, fewer than target_n_val, {n}: "
                 + "every node will hold all data, with fewer replicas than configured.");

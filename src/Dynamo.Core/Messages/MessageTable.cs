@@ -61,6 +61,8 @@ internal static class MessageTable
         RowsReply => new(Tag.RowsReply, 6, To.Consensus),
         PageGet => new(Tag.PageGet, PageGet.Level, To.Consensus),
         PageMatch => new(Tag.PageMatch, PageGet.Level, To.Consensus),
+        MissedKeysGet => new(Tag.MissedKeysGet, MissedKeysGet.Level, To.Consensus),
+        MissedKeysReply => new(Tag.MissedKeysReply, MissedKeysGet.Level, To.Consensus),
         VoterProbe => new(Tag.VoterProbe, 6, To.Consensus),
         VoterProbeReply => new(Tag.VoterProbeReply, 6, To.Consensus),
         EpochRaise => new(Tag.EpochRaise, EpochRaise.Level, To.Consensus),

@@ -92,6 +92,8 @@ internal enum MessageTag : byte
     MarkReply = 181,
     PageGet = 185,
     PageMatch = 186,
+    MissedKeysGet = 187,
+    MissedKeysReply = 188,
     VersionAgeGet = 195,
     VersionAgeReply = 196,
     PropertySync = 200,

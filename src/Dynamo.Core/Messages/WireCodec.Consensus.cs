@@ -9,6 +9,12 @@ public static partial class WireCodec
     // Added to an operation's kind if a capture follows it.
     private const byte CapturedOperation = 0x40;
 
+    // Added to the status of a call if voters follow.
+    private const byte Redirect = 0x40;
+
+    // The result of a range check is in the low bits of a byte, and the coverage in the high ones.
+    private const int CoverageShift = 4;
+
     internal delegate T ReadElement<out T>(ref WireReader from);
 
     internal static void Write(WireWriter to, Ballot ballot) => to.Number((ulong)ballot.Value);
@@ -22,7 +28,7 @@ public static partial class WireCodec
 
     private static bool IsConsensus(MessageTag tag) =>
         tag is >= MessageTag.ConsistentCall and <= MessageTag.TransactionHeartbeat or MessageTag.EpochRaise
-            or MessageTag.MarkReport or MessageTag.MarkReply
+            or MessageTag.MarkReport or MessageTag.MarkReply or MessageTag.MissedKeysGet or MessageTag.MissedKeysReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges;
 
@@ -42,9 +48,10 @@ public static partial class WireCodec
             case ConsistentReply m:
                 Id(to, m.Id);
                 to.Number(m.Sequence);
-                to.Byte((byte)m.Status);
+                to.Byte((byte)((byte)m.Status | (m.Voters.IsEmpty ? 0 : Redirect)));
                 to.Fixed64(m.Session);
                 RecordCodec.Write(to, m.Record);
+                if (!m.Voters.IsEmpty) Page(to, m.Voters, node => to.Text(node.Name));
                 if (m.Status == CallStatus.Rows) RangeRows(to, m.Rows!);
                 break;
             case PaxosPrepare m:
@@ -107,7 +114,7 @@ public static partial class WireCodec
                 break;
             case RangeCheckReply m:
                 Id(to, m.Id);
-                to.Byte((byte)m.Result);
+                to.Byte((byte)((int)m.Result | ((int)m.Coverage << CoverageShift)));
                 Page(to, m.Rows, row => Row(to, row));
                 break;
             case TombstoneCheck m:
@@ -183,6 +190,19 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 m.Report.Write(to);
                 break;
+            case MissedKeysGet m:
+                Id(to, m.Id);
+                to.Signed(m.Before);
+                break;
+            case MissedKeysReply m:
+                Id(to, m.Id);
+                to.Signed(m.Next);
+                Page(to, m.Accepts, accept =>
+                {
+                    Key(to, accept.Key);
+                    Write(to, accept.Accepted);
+                });
+                break;
             case VoterProbe m:
                 Id(to, m.Id);
                 to.Fixed64(m.Session);
@@ -219,8 +239,7 @@ public static partial class WireCodec
         MessageTag.RangeCheck => new RangeCheck(
             Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch), SortRange(ref from),
             from.Count(RangeReadRequest.MaxLimit), new UInt128(from.Fixed64(), from.Fixed64())),
-        MessageTag.RangeCheckReply =>
-            new RangeCheckReply(Id(ref from), Enum(ref from, RangeCheckResult.Abstained), Page(ref from, Row)),
+        MessageTag.RangeCheckReply => ReadRangeCheckReply(ref from),
         MessageTag.PaxosPrepare =>
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
@@ -258,6 +277,10 @@ public static partial class WireCodec
             Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from),
             from.Bool() ? new UInt128(from.Fixed64(), from.Fixed64()) : null),
         MessageTag.PageMatch => new PageMatch(Id(ref from), GroupReport.Read(ref from)),
+        MessageTag.MissedKeysGet => new MissedKeysGet(Id(ref from), from.Signed()),
+        MessageTag.MissedKeysReply => new MissedKeysReply(
+            Id(ref from), from.Signed(),
+            Page(ref from, static (ref WireReader from) => new KeyBallot(Key(ref from), ReadBallot(ref from)))),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
         MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxSentTypeBytes), from.Count(Ballot.MaxEpoch)),
@@ -304,10 +327,24 @@ public static partial class WireCodec
 
     private static ConsistentReply ReadConsistentReply(ref WireReader from)
     {
-        var reply = new ConsistentReply(
-            Id(ref from), from.Number(), Enum(ref from, CallStatus.Backlogged), from.Fixed64(),
-            RecordCodec.ReadRecord(ref from));
+        var (id, sequence, code) = (Id(ref from), from.Number(), from.Byte());
+        var status = (CallStatus)(code & ~Redirect);
+        if (status > CallStatus.Backlogged) from.Fail($"A response has the unknown status {code}.");
+        var reply = new ConsistentReply(id, sequence, status, from.Fixed64(), RecordCodec.ReadRecord(ref from))
+        {
+            Voters = (code & Redirect) == 0 ? [] : Page(ref from, static (ref WireReader from) => from.Node()),
+        };
         return reply.Status == CallStatus.Rows ? reply with { Rows = RangeRows(ref from) } : reply;
+    }
+
+    private static RangeCheckReply ReadRangeCheckReply(ref WireReader from)
+    {
+        var (id, code) = (Id(ref from), from.Byte());
+        var result = (RangeCheckResult)(code & ((1 << CoverageShift) - 1));
+        var coverage = (RowCoverage)(code >> CoverageShift);
+        if (result > RangeCheckResult.Abstained || coverage > RowCoverage.Partial)
+            from.Fail($"A range check has the unknown result {code}.");
+        return new RangeCheckReply(id, result, Page(ref from, Row)) { Coverage = coverage };
     }
 
     private static void Group(WireWriter to, GroupId group)

@@ -6,6 +6,9 @@ namespace Dynamo.Core;
 // The polls that serve index queries and scans of consistent types (from protocol level 8).
 public static partial class WireCodec
 {
+    // The byte for the role in a voter's state.
+    private const int SyncingRole = 0, ActiveRole = 1, SettledRole = 2, RetiredRole = 3;
+
     private static void WritePoll(WireWriter to, Message message)
     {
         switch (message)
@@ -81,7 +84,9 @@ public static partial class WireCodec
             if (!isChanged) continue;
             to.Count(state.Epoch);
             to.Count(state.Voters);
-            to.Bool(state.IsActive);
+            to.Count(state.IsActive
+                ? (state.IsSettled ? SettledRole : ActiveRole)
+                : (state.IsRetired ? RetiredRole : SyncingRole));
             to.Count(state.SourcesNeeded);
             previous = state;
         }
@@ -97,9 +102,13 @@ public static partial class WireCodec
         {
             if (from.Bool())
             {
-                state = new VoterState(
-                    from.Count(Ballot.MaxEpoch), from.Count(ConsistentType.MaxNVal), from.Bool(),
-                    from.Count(MaxListed));
+                var (epoch, voters) = (from.Count(Ballot.MaxEpoch), from.Count(ConsistentType.MaxNVal));
+                var role = from.Count(RetiredRole);
+                state = new VoterState(epoch, voters, role is ActiveRole or SettledRole, from.Count(MaxListed))
+                {
+                    IsSettled = role == SettledRole,
+                    IsRetired = role == RetiredRole,
+                };
             }
 
             states.Add(state);

@@ -26,9 +26,9 @@ internal static class NodeData
         var ring = GroupConfiguration.TargetRingOf(view).Ring;
         try
         {
-            return view.ConsistentTypes.Values.Any(type => OwnedPartitions(ring, type, view.Self).Any(partition =>
-                StateOf(store.Cell, type, partition) is not { } state
-                || !HoldsGroup(state.Report, new Voter(view.Self, view.VoterId))));
+            return view.ConsistentTypes.Values.Any(type => OwnedPartitions(ring, type, view.Self, view.FormatLevel)
+                .Any(partition => StateOf(store.Cell, type, partition) is not { } state
+                    || !HoldsGroup(state.Report, new Voter(view.Self, view.VoterId))));
         }
         catch (StoreFailedException)
         {
@@ -47,15 +47,16 @@ internal static class NodeData
 
         // During a membership change, a node may already have handed over the groups that it loses.
         var settled = history.Find(mark.Ring) ?? history.Current;
-        return settled.ConsistentTypes.Values.Any(type => OwnedPartitions(settled.Ring, type, mark.Node)
-            .Intersect(OwnedPartitions(history.Current.Ring, type, mark.Node))
+        var level = new WireReader(cell(Membership.LevelCell).GetValueOrDefault().Span).Count(ushort.MaxValue);
+        return settled.ConsistentTypes.Values.Any(type => OwnedPartitions(settled.Ring, type, mark.Node, level)
+            .Intersect(OwnedPartitions(history.Current.Ring, type, mark.Node, level))
             .Any(partition => StateOf(cell, type, partition) is not { } state
                 || !HoldsGroup(state.Report, new Voter(mark.Node, state.VoterId))));
     }
 
-    private static IEnumerable<PartitionId> OwnedPartitions(Ring ring, ConsistentType type, NodeId node) =>
+    private static IEnumerable<PartitionId> OwnedPartitions(Ring ring, ConsistentType type, NodeId node, int level) =>
         Enumerable.Range(0, ring.PartitionCount).Select(static index => new PartitionId(index))
-            .Where(partition => ring.PreferenceList(partition, type.NVal).Contains(node));
+            .Where(partition => GroupOwners.Of(ring, type, partition, level).Contains(node));
 
     private static GroupState? StateOf(
         Func<string, ReadOnlyMemory<byte>?> cell, ConsistentType type, PartitionId partition) =>

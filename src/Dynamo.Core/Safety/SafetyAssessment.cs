@@ -22,6 +22,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     private readonly Dictionary<(Kind Kind, string Type, NodeId Node), int> _groupCounts = [];
     private readonly List<GroupOutage> _outages = [];
 
+    private readonly SharedReplicas _shared = new(
+        GroupConfiguration.TargetRingOf(view).Ring, (view.Buckets.NVals | (view.Rings?.NVals ?? default)).Max);
+
     /// <summary>The members that have failed to respond to some request of the survey.</summary>
     public SortedSet<NodeId> Unknown { get; } = [];
 
@@ -36,7 +39,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     /// <summary>Adds a group. <paramref name="isLost"/> means that two successive surveys found it lost.</summary>
     public void AddGroup(ConsistentType type, PartitionId partition, GroupCensus group, bool isLost)
     {
-        var owners = _ring.PreferenceList(partition, type.NVal);
+        var owners = GroupOwners.Of(_ring, type, partition, view.FormatLevel);
+        _shared.AddGroup(group, owners);
         foreach (var owner in owners)
             if (!Unknown.Contains(owner) && !group.IsHeldBy(owner)) Count(Kind.GroupsMissing, type, owner);
 
@@ -61,8 +65,11 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
     public SafetyReport Finish(ClusterView current)
     {
         // A node that has just started or is isolated knows nothing of the writes that it has missed.
-        if (2 * Unknown.Count >= members.Length) _unconfirmed.UnionWith(members);
-        var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem)).Concat(ClusterProblems(current))
+        var isIsolated = 2 * Unknown.Count >= members.Length;
+        if (isIsolated) _unconfirmed.UnionWith(members);
+        var problems = NodeProblems().Concat(_groupCounts.Select(GroupProblem))
+            .Select(problem => isIsolated ? problem : problem with { Blocks = BlockedBy(problem) })
+            .Concat(ClusterProblems(current))
             .OrderBy(static p => p.Kind).ThenBy(static p => p.Node).ThenBy(static p => p.Type, StringComparer.Ordinal);
         var founder = view.Rings?.SoleFounder ?? default;
         var isUnchecked = members.Length > 1
@@ -83,6 +90,15 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
         view.Rings?.NotServingError?.Message ?? $"{view.Self} has not learned the current membership yet.",
         "Try again, or ask another node.");
 
+    // A move may involve any node, and any node may hold the last rows of a lost group.
+    private ImmutableSortedSet<NodeId>? BlockedBy(SafetyProblem problem) => problem.Kind switch
+    {
+        Kind.NoMajority => _shared.InUnavailableGroups,
+        Kind.Unresponsive or Kind.Refilling or Kind.HintsPending or Kind.GroupsMissing =>
+            _shared.NeededWithout(problem.Node),
+        _ => null,
+    };
+
     private void Count(Kind kind, ConsistentType type, NodeId node = default) =>
         _groupCounts[(kind, type.Name, node)] = _groupCounts.GetValueOrDefault((kind, type.Name, node)) + 1;
 
@@ -93,7 +109,8 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             if (Unknown.Contains(node))
                 yield return Of(
                     Kind.Unresponsive, "has not reported its state.",
-                    "Start it if it is down. Otherwise it may be starting or overloaded.");
+                    "Start it if it is down. Otherwise it may be starting or overloaded. "
+                    + $"If it is lost for good, run 'dynamo cluster remove {node}' and commit.");
             if (_refilling.Contains(node)) yield return Of(Kind.Refilling, "is refilling from the other replicas.", Wait);
             if (_withHints.Contains(node)) yield return Of(Kind.HintsPending, "has yet to receive hints.", Wait);
             if (_withoutContacts.Contains(node))
@@ -106,6 +123,9 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
                 new(kind, $"{node} {predicate}", remedy) { Node = node };
         }
     }
+
+    private string ChangeAdvice => Unknown.Count == 0 ? Wait
+        : $"It waits for {string.Join(", ", Unknown)}. Start each, or run 'dynamo cluster remove NODE' and commit.";
 
     private string RecoveryAdvice => _removedVoters.Count == 0
         ? "If the missing nodes still have their original disks, start them with those."
@@ -140,7 +160,7 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             yield return new(Kind.Unresponsive, error.Message, "See 'dynamo status'.") { Node = view.Self };
 
         if (current.Rings is { Next: not null } or { Leaving.IsEmpty: false })
-            yield return new(Kind.RingChanging, "A membership change is in progress.", Wait);
+            yield return new(Kind.RingChanging, "A membership change is in progress.", ChangeAdvice);
 
         const string remedy = "Add replicas, or accept downtime with --allow-downtime and keep the node's disk.";
         foreach (var type in view.ConsistentTypes.Values)

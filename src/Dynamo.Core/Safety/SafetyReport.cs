@@ -53,7 +53,7 @@ internal sealed record SafetyReport(
         {
             SafetyProblemKind.NoRedundancy => !allowDowntime,
             SafetyProblemKind.NoContacts => !allowDowntime && (node.IsNone || problem.Node == node),
-            _ => node.IsNone || problem.Node != node,
+            _ => node.IsNone || (problem.Node != node && problem.Blocks?.Contains(node) != false),
         });
 }
 
@@ -71,6 +71,9 @@ internal sealed record SafetyProblem(SafetyProblemKind Kind, string Message, str
 
     /// <summary>The number of the type's partitions that are concerned.</summary>
     public int Partitions { get; init; }
+
+    /// <summary>The nodes that must not stop because of the problem, or null for all.</summary>
+    public ImmutableSortedSet<NodeId>? Blocks { get; init; }
 }
 
 /// <summary>The kinds of <see cref="SafetyProblem"/>, most severe first. The HTTP API exposes their names.</summary>

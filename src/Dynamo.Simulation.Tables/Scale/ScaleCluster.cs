@@ -16,22 +16,7 @@ internal sealed class ScaleCluster
 
     public ScaleCluster(ulong seed, int nodes, int tables)
     {
-        var environment = new SimulationEnvironment
-        {
-            Seed = seed,
-            Profile = Simulations.FindProfile(Simulations.Tables)!,
-            Nodes = nodes,
-            Partitions = Partitions,
-            Latency = TimeSpan.FromMicroseconds(200),
-            Jitter = TimeSpan.FromMicroseconds(100),
-            SyncTime = TimeSpan.FromMilliseconds(1),
-            ConsistentType = TableType.Name,
-            ConsistentNVal = TableType.Properties.NVal,
-
-            // Real nodes leave most failure detection to Akka.Cluster, so probes are rare here and are not counted.
-            Settings = NodeSettings.Standard with { PingEvery = TimeSpan.FromSeconds(10) },
-        };
-        _cluster = new TableCluster(environment) { Sweeps = false };
+        _cluster = new TableCluster(EnvironmentOf(seed, nodes)) { Sweeps = false };
         _tables = [.. Enumerable.Range(0, tables).Select(static i => new Requests($"table-{i}"))];
         _received = new long[nodes];
         Simulator.OnSend = (from, to, message) =>
@@ -52,6 +37,23 @@ internal sealed class ScaleCluster
     ];
 
     private Simulator Simulator => _cluster.Simulator;
+
+    /// <summary>Returns the environment of a healthy cluster on a fast network.</summary>
+    public static SimulationEnvironment EnvironmentOf(ulong seed, int nodes) => new()
+    {
+        Seed = seed,
+        Profile = Simulations.FindProfile(Simulations.Tables)!,
+        Nodes = nodes,
+        Partitions = Partitions,
+        Latency = TimeSpan.FromMicroseconds(200),
+        Jitter = TimeSpan.FromMicroseconds(100),
+        SyncTime = TimeSpan.FromMilliseconds(1),
+        ConsistentType = TableType.Name,
+        ConsistentNVal = TableType.Properties.NVal,
+
+        // Real nodes leave most failure detection to Akka.Cluster, so probes are rare here and are not counted.
+        Settings = NodeSettings.Standard with { PingEvery = TimeSpan.FromSeconds(10) },
+    };
 
     public ScaleResult Measure()
     {

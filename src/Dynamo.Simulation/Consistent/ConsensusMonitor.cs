@@ -70,8 +70,9 @@ internal sealed class ConsensusMonitor(Simulator simulator)
             && StateOf(node, partition) is { Report.Role: GroupRole.Active, Next.Value: null } state
             && state.Report.Configuration.Epoch == latest.Epoch && node.Machine?.View?.VoterId == voter.Id);
 
-    private ImmutableArray<NodeId> OwnersOf(PartitionId partition) =>
-        simulator.Ring.PreferenceList(partition, simulator.Environment.ConsistentNVal);
+    private ImmutableArray<NodeId> OwnersOf(PartitionId partition) => GroupOwners.Of(
+        simulator.Ring, simulator.Environment.ConsistentType, simulator.Environment.ConsistentNVal, partition,
+        simulator.Environment.Settings.FormatLevel);
 
     private GroupConfiguration? LatestOf(PartitionId partition) => simulator.Present
         .Select(node => StateOf(node, partition)?.Report.Configuration).MaxBy(static latest => latest?.Epoch);

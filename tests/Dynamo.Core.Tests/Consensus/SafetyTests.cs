@@ -173,6 +173,46 @@ public class SafetyTests
         Assert.Contains(sent, static message => message is GroupSurveyReply);
     }
 
+    [Fact]
+    public void A_node_that_is_down_blocks_only_those_that_share_a_partition_with_it()
+    {
+        var c = Settled(nodes: 8);
+        var (down, at) = (c.Owners[0], c.Owners[1]);
+        var sharing = Enumerable.Range(0, 8).Select(p => c.Cluster.Ring.PreferenceList(new PartitionId(p), 3))
+            .Where(owners => owners.Contains(down)).SelectMany(static owners => owners).Except([down]).ToList();
+        c.Cluster.Kill(down);
+
+        var report = Survey(c, at);
+
+        Assert.Equal(4, sharing.Count);
+        Assert.Equal(sharing.Order(), report.Nodes.Where(node => report.ObstaclesToStop(node).Any()));
+        Assert.Contains($"cluster remove {down}", report.ObstaclesToStop().Single().Remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_removal_of_one_of_two_dead_nodes_names_the_step_that_completes_it()
+    {
+        var c = Settled(nodes: 8);
+        var (first, at, second) = (c.Owners[0], c.Owners[1], c.Cluster.Owners(ConsistentCluster.Key, 5)[^1]);
+        var origin = new ChangeOrigin(at, "test", default);
+        c.Put(at, "a");
+        c.Cluster.Kill(first);
+        c.Cluster.Kill(second);
+        c.Run(10);
+
+        Assert.Null(c.Cluster.Machine(at).StageChange(new MembershipChange.Remove(first, origin), false));
+        var warning = Assert.Single(c.Cluster.Machine(at).Plan().Warnings);
+        Assert.Equal("", c.Cluster.Change(at, force: false));
+        c.Run(10);
+        var waiting = Assert.Single(Survey(c, at).Problems, static p => p.Kind == RingChanging);
+
+        Assert.Contains($"'dynamo cluster remove {second}'", warning, StringComparison.Ordinal);
+        Assert.Contains($"waits for {second}.", waiting.Remedy, StringComparison.Ordinal);
+        Assert.Equal("", c.Cluster.Change(at, force: false, new MembershipChange.Remove(second, origin)));
+        AwaitSafety(c, at);
+        Assert.Equal("a", c.Read(at));
+    }
+
     private static ConsistentCluster Settled(int nodes = 3, int partitions = 8)
     {
         var c = new ConsistentCluster(nodes, partitions: partitions);

@@ -9,11 +9,11 @@ public sealed class SyncingVoterTests
     private static readonly Key Alice = ConsistentCluster.Key;
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void A_group_serves_before_any_of_its_new_voters_has_copied_a_page(int nVal)
+    [InlineData(1, FormatLevel.Newest)]
+    [InlineData(3, MoveSteps.Level - 1)]
+    public void A_group_serves_before_any_of_its_new_voters_has_copied_a_page(int nVal, int level)
     {
-        var c = new ConsistentCluster(nVal: nVal);
+        var c = new ConsistentCluster(nVal: nVal, level: level);
         var (old, partition) = (c.Cluster.Nodes, c.Cluster.Ring.PartitionOf(Alice));
         var before = c.Put(old[0], "a");
         c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message);
@@ -177,6 +177,10 @@ public sealed class SyncingVoterTests
         var c = new ConsistentCluster();
         var (reader, agreeing, other) = (c.Owners[0], c.Owners[1], c.Owners[2]);
         c.Put(reader, "copied");
+
+        // Without its comparison, the reader cannot settle the epoch.
+        c.Cluster.Wire = (from, _, message) => from != reader || message is not PageGet get
+            || c.ReportAt(reader, get.Group.Partition)!.Role != GroupRole.Active;
         c.Restart(other, wipe: true);
         c.Settle();
 

@@ -62,4 +62,24 @@ public sealed class VoterComparisonTests
 
         Assert.All(missed, key => Assert.Equal(c.RowAt(c.Owners[0], key).Record, c.RowAt(behind, key).Record));
     }
+
+    [Theory]
+    [InlineData(1, FormatLevel.Newest)]
+    [InlineData(40, FormatLevel.Newest)]
+    [InlineData(1, MissedKeysGet.Level - 1)]
+    public void A_returning_voter_repairs_what_it_has_missed_without_a_comparison(int secondsAway, int level)
+    {
+        var c = new ConsistentCluster(level: level);
+        var (at, away) = (c.Owners[0], c.Owners[2]);
+        var keys = Enumerable.Range(0, 150).Select(static i => ConsistentCluster.KeyOf($"k{i}")).ToList();
+        c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message);
+        c.Cluster.Kill(away);
+        foreach (var key in keys) c.Put(at, "missed", key);
+        c.Run(secondsAway);
+
+        c.Cluster.Start(away);
+        c.Run(4);
+
+        Assert.Equal(level >= MissedKeysGet.Level ? keys.Count : 0, keys.Count(key => c.RowAt(away, key).HasContent));
+    }
 }

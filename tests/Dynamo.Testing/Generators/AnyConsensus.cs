@@ -12,7 +12,10 @@ internal static class AnyConsensus
             Any.Id(r), new WriteTicket(r.Next(), r.Next(), r.Next()), Any.Key(r),
             r.Chance(0.2) ? AnyLog.Operation(r) : Operation(r), TimeSpan.FromTicks(r.Below(1 << 30))),
         r => r.Chance(0.5) ? AnyTransaction.Reply(r)
-            : new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r)),
+            : new ConsistentReply(Any.Id(r), r.Next(), (CallStatus)r.Below(8), r.Next(), Any.Record(r))
+            {
+                Voters = r.Chance(0.5) ? [] : [.. Report(r).Configuration.Nodes],
+            },
         .. AnyTransaction.Messages,
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), r.Chance(0.3) ? AnyLog.PendingRecord(r) : Any.Record(r)),
@@ -39,6 +42,8 @@ internal static class AnyConsensus
             Any.Id(r), Group(r), Configuration(r), r.Chance(0.5) ? Any.Key(r) : null,
             r.Chance(0.5) ? new UInt128(r.Next(), r.Next()) : null),
         r => new PageMatch(Any.Id(r), Report(r)),
+        r => new MissedKeysGet(Any.Id(r), r.Below(1 << 30)),
+        r => new MissedKeysReply(Any.Id(r), r.Below(1 << 30), [new KeyBallot(Any.Key(r), new(r.Below(1 << 30)))]),
         r => new VoterProbe(Any.Id(r), r.Next()),
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
         r => new EpochRaise(Group(r).Type, Epoch(r)),

@@ -21,9 +21,8 @@ internal sealed class VersionAgeQuery
         CoordinatingNode node, RequestId id, Key key, Found found, Instant now, Instant deadline, Effects effects)
     {
         var view = node.View!;
-        var (partition, n) = (view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
-        var owners = view.Ring.PreferenceList(partition, n);
-        var otherOwners = view.Other?.Ring.PreferenceList(partition, n) ?? [];
+        var owners = GroupOwners.Of(view, key);
+        var otherOwners = view.Other is { } other ? GroupOwners.Of(view, key, other.Ring) : [];
         if (view.SpokenLevel >= Level) _awaited.AddRange(owners.Union(otherOwners).Where(view.IsReachable));
 
         var get = new VersionAgeGet(id, key, (long)found.Siblings[0].Dot.Counter);

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Core;
 
 /// <summary>One operation on one key, which a coordinator forwards to a voter.</summary>
@@ -22,6 +24,9 @@ internal sealed class VoterCall(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(250);
 
     private readonly List<(NodeId Voter, ConsistentOperation Operation)> _candidates = [];
+
+    // The nodes that the current pass includes, whether or not they have been called yet.
+    private List<NodeId> _included = [];
     private State _state;
     private NodeId _voter;
     private ulong _sequence;
@@ -70,7 +75,7 @@ internal sealed class VoterCall(
 
     // A voter that has used up its time while no owner is down is slow, and not unavailable.
     private bool HasVoterTimedOut => request.Now >= _sentAt + ((deadline - _sentAt) * 0.85) && Node.View is { } view
-        && view.Ring.PreferenceList(view.Ring.PartitionOf(key), _owners).All(view.IsReachable);
+        && GroupOwners.Of(view, key).All(view.IsReachable);
 
     private int Majority => (_owners / 2) + 1;
 
@@ -85,26 +90,29 @@ internal sealed class VoterCall(
     public void StartPass()
     {
         var view = Node.View!;
-        var (partition, n) = (view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
-        var owners = view.Ring.PreferenceList(partition, n);
+        var owners = GroupOwners.Of(view, key);
         List<NodeId> reachable = [.. owners.Where(view.IsReachable)];
         _owners = owners.Length;
         _reachableOwners = reachable.Count;
-        _mayReachMajority = reachable.Count >= Majority || view.Other is not null;
+        _mayReachMajority = reachable.Count >= Majority;
         request.Owners = _owners;
         var isOwner = reachable.Contains(Node.Self);
         if (view.Other is { } other)
         {
             // Owners in both rings come first: a proposer that retires cannot learn the outcome of its writes.
-            var others = other.Ring.PreferenceList(partition, n);
+            var others = GroupOwners.Of(view, key, other.Ring);
             reachable = [.. reachable.Intersect(others).Union(reachable).Union(others.Where(view.IsReachable))];
             isOwner &= others.Contains(Node.Self);
+
+            // No group moves while the change waits for a member that is down.
+            _mayReachMajority |= view.Rings!.MayTransfer && 2 * others.Count(view.IsReachable) > others.Length;
         }
 
         if (_passes == 0 && reachable.Remove(Proposer)) reachable.Insert(0, Proposer);
         if (isOwner && _passes == 0 && reachable[0] != Node.Self && LocalAttempt() is { } local)
             _candidates.Add((Node.Self, local));
         foreach (var owner in reachable) _candidates.Add((owner, operation));
+        _included = reachable;
         CallNext();
     }
 
@@ -147,6 +155,7 @@ internal sealed class VoterCall(
                 CallNext();
                 break;
             default:
+                Follow(reply.Voters);
                 CallNext();
                 break;
         }
@@ -202,6 +211,19 @@ internal sealed class VoterCall(
         // The values of a large transaction delay the probe too.
         if (now < _sentAt + TimeSpan.FromMicroseconds(request.Bytes) || now < DueAt) return;
         if (!IsWriting && !KeepsProposer && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
+    }
+
+    // Groups follow a ring change a few at a time, so the voters may be nodes that have already left the ring.
+    private void Follow(ImmutableArray<NodeId> voters)
+    {
+        var view = Node.View!;
+        foreach (var voter in voters)
+        {
+            var isReachable = view.IsReachable(voter) || view.Rings?.Leaving.Contains(voter) == true;
+            if (!isReachable || _included.Contains(voter)) continue;
+            _included.Add(voter);
+            _candidates.Add((voter, operation));
+        }
     }
 
     private void GiveUpVoter()

@@ -38,6 +38,7 @@ internal sealed class ConsensusGroup
         Proposer = new Proposer(node, this);
         Reaper = new TombstoneReaper(node, this);
         Comparison = new VoterComparison(node, this);
+        Settlement = new EpochSettlement(node, this);
         Reconfigurer = new Reconfigurer(node, this, voters);
         Peers = new GroupPeers(node, this);
     }
@@ -94,6 +95,8 @@ internal sealed class ConsensusGroup
 
     public VoterComparison Comparison { get; }
 
+    public EpochSettlement Settlement { get; }
+
     public Reconfigurer Reconfigurer { get; }
 
     public GroupMove Move { get; }
@@ -101,8 +104,17 @@ internal sealed class ConsensusGroup
     public GroupPeers Peers { get; }
 
     /// <summary>The partition's owners in the ring that the group should follow.</summary>
-    public ImmutableArray<NodeId> Owners =>
-        GroupConfiguration.TargetRingOf(_node.View).Ring.PreferenceList(Id.Partition, Type.NVal);
+    /// <remarks>Extra voters prove the level, so a node that has yet to learn it does not shrink the group.</remarks>
+    public ImmutableArray<NodeId> Owners => GroupOwners.Of(
+        GroupConfiguration.TargetRingOf(_node.View).Ring, Type, Id.Partition,
+        Configuration.Voters.Length > Type.NVal ? GroupOwners.Level : _node.View.FormatLevel);
+
+    /// <summary>Whether every node follows redirects, and understands a <see cref="RowCoverage"/>.</summary>
+    public bool MovesGradually => _node.View.SpokenLevel >= MoveSteps.Level;
+
+    /// <summary>Whether the node has left the group, but lists its sealed rows for ranges and polls.</summary>
+    public bool IsRetiredSource =>
+        Role == GroupRole.Retired && HasResumed && IsOwnSource && !Configuration.IsForced && MovesGradually;
 
     public bool Serves(int epoch) => IsServing && Configuration.Epoch == epoch;
 
@@ -202,6 +214,7 @@ internal sealed class ConsensusGroup
     public void Save(GroupState state, IReadOnlyList<StoreChange> changes, Action? onDurable = null)
     {
         State = state;
+        _node.Guard?.OnGroupChanged(this);
         _node.Write([.. changes, new StoreChange.PutCell(_metadataName, state.Encode())], onDurable);
     }
 
@@ -238,6 +251,7 @@ internal sealed class ConsensusGroup
         if (!HasResumed || Role == GroupRole.None) return;
         Reconfigurer.Review();
         Reaper.Review();
+        Settlement.Review();
         (_transfer as GroupSync)?.Review();
         Peers.Review();
     }

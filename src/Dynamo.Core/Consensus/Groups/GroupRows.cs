@@ -19,6 +19,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         node.Stalled.Track(group, key, row.Record);
         node.Unpublished.Track(group, key, row.Record);
         node.Occupancy.OnChange(Partition, key, isRemoval: false);
+        node.Guard?.OnGroupChanged(group);
         return new StoreChange.PutRecord(Partition, key, row.ToStored());
     }
 
@@ -28,6 +29,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
         node.Stalled.Track(group, key, Record.Empty);
         node.Unpublished.Track(group, key, Record.Empty);
         node.Occupancy.OnChange(Partition, key, isRemoval: true);
+        node.Guard?.OnGroupChanged(group);
         return new StoreChange.RemoveRecord(Partition, key);
     }
 

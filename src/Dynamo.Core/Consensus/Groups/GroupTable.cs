@@ -11,6 +11,7 @@ internal sealed class GroupTable : ConsensusTask
     private readonly ConsensusDeparture _departure;
     private readonly VoterDirectory _voters;
     private readonly GroupGauge _gauge;
+    private readonly CatchUp _catchUp;
 
     public GroupTable(ConsensusNode node, List<RowDamaged>? damageReports = null)
         : base(node)
@@ -19,6 +20,7 @@ internal sealed class GroupTable : ConsensusTask
         _voters = new VoterDirectory(node, ReviewAll, OnPeerReturned);
         _departure = new ConsensusDeparture(node, this);
         _gauge = new GroupGauge(node, this);
+        _catchUp = new CatchUp(node, this);
     }
 
     /// <summary>The discarded rows that are not durably recorded yet. No read would find them again.</summary>
@@ -68,6 +70,9 @@ internal sealed class GroupTable : ConsensusTask
                 var isNeeded = Node.View.Rings?.Leaving.Contains(from) != true || !IsLoaded
                     || All.Any(group => group.Needs(from));
                 Node.Send(from, new VoterProbeReply(probe.Id, Node.View.VoterId, isNeeded));
+                break;
+            case MissedKeysGet get:
+                Node.Send(from, Node.RecentAccepts.Respond(from, get));
                 break;
             case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
                 var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
@@ -165,7 +170,8 @@ internal sealed class GroupTable : ConsensusTask
 
     private void OnPeerReturned(NodeId peer)
     {
-        foreach (var group in All)
-            if (group.IsServing && group.Configuration.IndexOf(peer) >= 0) group.Comparison.ScheduleSoon();
+        var shared = All.Where(group => group.IsServing && group.Configuration.IndexOf(peer) >= 0).ToList();
+        foreach (var group in shared) group.Comparison.ScheduleSoon();
+        if (shared.Count > 0) _catchUp.OnPeerReturned(peer);
     }
 }

@@ -49,11 +49,17 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
 
     // Such a voter lacks rows, and may not be a source for the next epoch, which would leave no margin for a fault.
     private bool HasCopyingVoter => group.State.Next.Value is null
-        && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node));
+        && Current.Voters.Any(voter => voters.IdOf(voter.Node) == voter.Id
+            && (group.Peers.IsCopying(voter.Node) || (group.MovesGradually && MayDefer && !IsActive(voter.Node))));
 
-    // A repair cannot wait. Nor can a group whose owners, which coordinators call, are no majority of its voters.
+    // A large copy takes hours, and the next step of a move needs this owner as a source.
+    private bool AwaitsOwner => group.MovesGradually && MayDefer && Current.Voters.Any(voter =>
+        voters.IdOf(voter.Node) == voter.Id && group.Peers.IsCopying(voter.Node) && group.Owners.Contains(voter.Node));
+
+    // A repair cannot wait. Without redirects, nor can a group whose owners are no majority of its voters.
     private bool MayDefer => Current.Epoch >= Math.Max(1, _minEpoch) && !_areRoundsRunningOut
-        && group.State.Next.Value is null && Current.Nodes.Count(group.Owners.Contains) >= Current.Majority
+        && group.State.Next.Value is null
+        && (group.MovesGradually || Current.Nodes.Count(group.Owners.Contains) >= Current.Majority)
         && !Current.Voters.Any(voter => MustRejoin(voter) || IsGone(voter.Node));
 
     /// <summary>Returns whether this node has sent an accept for a configuration that names a node.</summary>
@@ -93,7 +99,8 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
     {
         if (_phase is Phase.Preparing or Phase.Accepting) BackOff();
         else if (!MayPropose) Enter(Phase.Idle, null);
-        else if (HasCopyingVoter && _deferrals++ < MaxDeferrals) Enter(Phase.Waiting, Node.Settings.ReplicaTimeout);
+        else if (AwaitsOwner || (HasCopyingVoter && _deferrals++ < MaxDeferrals))
+            Enter(Phase.Waiting, Node.Settings.ReplicaTimeout);
         else if (MayDefer && !group.Move.TryStart()) Enter(Phase.Deferred, null);
         else if (Node.Reconfigurations.TryEnter(this)) SendPrepare();
     }
@@ -194,15 +201,22 @@ internal sealed class Reconfigurer(ConsensusNode node, ConsensusGroup group, Vot
             || Current.Voters.Any(voter => !owners.Contains(voter.Node) || MustRejoin(voter));
     }
 
+    private bool IsActive(NodeId voter) => voter == Node.Self || group.Peers.IsActive(voter);
+
+    private bool MayStay(Voter voter) => Current.Epoch > 0 && group.MovesGradually
+        && voters.IdOf(voter.Node) == voter.Id && IsActive(voter.Node)
+        && Node.View.Rings?.Gone.Contains(voter.Node) != true && !Node.View.Rejoining.Contains(voter.Node);
+
     private bool IsGone(NodeId voter) => !Node.IsReachable(voter) && !Node.View.Ring.Nodes.Contains(voter);
 
     private bool MustRejoin(Voter voter) =>
         voters.IdOf(voter.Node) is { } id && (id != voter.Id || group.Peers.HasResigned(voter.Node));
 
-    // Returns the configuration that the ring requires, or null until enough of its owners have reported their ids.
+    // Returns the next step towards the ring's owners, or null until enough of its voters have reported their ids.
     private GroupConfiguration? Target()
     {
-        var (owners, confirmed) = (group.Owners, 0);
+        var owners = MoveSteps.Next(Current, group.Owners, MayStay, owner => voters.IdOf(owner) is not null);
+        var confirmed = 0;
         var next = ImmutableArray.CreateBuilder<Voter>(owners.Length);
         foreach (var owner in owners)
         {

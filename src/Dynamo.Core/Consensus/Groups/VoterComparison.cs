@@ -38,9 +38,12 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     private Instant Soon => Node.Now + Node.Jitter(Node.Settings.SyncAfterReturn + Node.Settings.ReplicaTimeout);
 
     /// <summary>Schedules a prompt pass after a random delay, which spreads those of many groups.</summary>
-    public void ScheduleSoon()
+    public void ScheduleSoon() => ScheduleBy(Soon);
+
+    /// <summary>Schedules a prompt pass, which follows one that is running.</summary>
+    public void ScheduleBy(Instant at)
     {
-        _promptAt = Instant.Min(_promptAt, Soon);
+        _promptAt = Instant.Min(_promptAt, at);
         if (_pass == Pass.Routine) Abandon();
         if (_pass == Pass.None) WakeBy(_promptAt);
     }
@@ -70,7 +73,10 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         }
         else if (_peerIndex == _peers.Count)
         {
-            EndPage();
+            var wait = Group.Settlement.AwaitRepairs();
+            if (!Group.IsServing) return;
+            if (wait is { } delay) WakeAfter(delay);
+            else EndPage();
         }
         else if (TryAcquire(_peers[_peerIndex]))
         {
@@ -82,6 +88,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         Release();
         var page = _page!;
+        if (reply.Report.Role != GroupRole.Active) Group.Settlement.OnGap();
         if (!reply.Rows.IsEmpty) RepairMissed(page, reply);
         if (!Group.IsServing) return;
 
@@ -104,6 +111,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         if (Node.IsReachable(_peers[_peerIndex])) _failed.Add(_peers[_peerIndex]);
         _peers.RemoveAt(_peerIndex);
+        Group.Settlement.OnGap();
         _peerCursor = _cursor;
         WakeAt(Node.Now);
     }
@@ -114,6 +122,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         _pass = Node.Now >= _promptAt ? Pass.Prompt : Node.Now >= _routineAt ? Pass.Routine : Pass.Retry;
         if (_pass == Pass.Prompt) _promptAt = Instant.Never;
+        Group.Settlement.BeginPass(hasAllVoters: _pass != Pass.Retry);
         _peers.AddRange(_pass == Pass.Retry ? _failed : Group.Configuration.Nodes.Where(voter => voter != Node.Self));
         _failed.Clear();
     }
@@ -145,9 +154,13 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         foreach (var entry in NewerRows(page, reply))
         {
             // The page may be outdated by now. A tombstone for a missing row is left to the voter that still has it.
-            if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is { } local
-                && entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
+            if (Group.Rows.Read(entry.Key, out _, mayOmitValue: true) is not { } local)
             {
+                Group.Settlement.OnGap();
+            }
+            else if (entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
+            {
+                Group.Settlement.OnBehind(entry.Key, local);
                 Group.Proposer.Refresh(entry.Key);
                 Node.Budget.OnRepair();
             }
@@ -172,6 +185,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     {
         if (_pass != Pass.Retry && Node.Settings.SyncEvery > TimeSpan.Zero)
             _routineAt = resumeAt + Node.Jitter(Node.Settings.SyncEvery * 2);
+        if (!Group.Settlement.EndPass()) _promptAt = Instant.Min(_promptAt, Soon);
         Abandon();
         WakeAt(Instant.Min(Instant.Min(_promptAt, _routineAt), _failed.Count > 0 ? Soon : Instant.Never));
     }

@@ -20,6 +20,7 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
             if (node.IsReachable(peer) && probe.IsRejoining == node.View.Rejoining.Contains(peer)) continue;
             probe.Stop();
             _peers.Remove(peer);
+            node.RecentAccepts.OnLost(peer);
             node.Send(node.Self, new VoterRestarted(peer));
         }
 

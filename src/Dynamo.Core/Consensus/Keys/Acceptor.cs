@@ -59,6 +59,7 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         else
         {
             Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
+            node.RecentAccepts.Add(key, ballot, group.Configuration);
             var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
             Store(key, ConsistentRow.Accept(ballot, record), from, reply, !isVacancy && !record.HasSameVersions(row.Record));
         }

@@ -5,7 +5,8 @@ namespace Dynamo.Core;
 /// Such a ballot was chosen, and a later one that was chosen before the read began would show at one of those voters.
 /// A row of an earlier epoch may have been copied without being chosen, and another voter may have a higher ballot that
 /// a round would prefer. Such a row therefore needs every voter. Each has synced the key and so copies no other ballot,
-/// which leaves this row as the only one that any round of this epoch or a later one can start from.
+/// which leaves this row as the only one that any round of this epoch or a later one can start from. An
+/// <see cref="EpochSettlement"/> rules out such higher ballots for all rows at once, and a majority then suffices.
 /// </remarks>
 internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key key, PendingOperation pending)
     : ConsensusTask(node)
@@ -13,12 +14,14 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private readonly GroupConfiguration _configuration = group.Configuration;
     private readonly int _ownIndex = group.VoterIndex;
     private readonly Instant _startedAt = node.Now;
+    private readonly bool _isEpochSettled = group.Settlement.IsComplete;
     private (NodeId Voter, Instant At) _latestQuery;
     private ConsistentRow _row;
     private VoteCount _votes;
     private PaxosRead? _request;
 
-    private bool NeedsEveryVoter => !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
+    private bool NeedsEveryVoter =>
+        !_isEpochSettled && !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
 
     private bool IsClear => pending.Operation.Kind == OperationKind.Clear;
 

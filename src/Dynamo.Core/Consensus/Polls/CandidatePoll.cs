@@ -100,10 +100,15 @@ internal sealed class CandidatePoll(ConsensusNode node, ConsistentType type, Fin
         foreach (var ((_, _, accepted, record), state) in copies)
         {
             if (record.IsEmpty || record.Intent is not null || accepted.IsNone) continue;
-            var agreeing = 0;
-            foreach (var other in copies)
-                if (other.Row.Accepted == accepted && other.State == state) agreeing++;
-            var needed = accepted.Epoch == state.Epoch ? state.Majority : state.Voters;
+            var (agreeing, isSettled) = (0, false);
+            foreach (var (row, voter) in copies)
+            {
+                if (row.Accepted != accepted || voter.Epoch != state.Epoch || !voter.IsActive) continue;
+                agreeing++;
+                isSettled |= voter.IsSettled;
+            }
+
+            var needed = accepted.Epoch == state.Epoch || isSettled ? state.Majority : state.Voters;
             if (state.IsActive && agreeing >= needed
                 && ConsistentRow.Accept(accepted, record).IsReadableAt(Node.Now, Node.View))
                 return ConsistentRow.LiveValueOf(record, Node.Now)?.Value;

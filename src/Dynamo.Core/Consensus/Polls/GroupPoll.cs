@@ -5,8 +5,8 @@ namespace Dynamo.Core;
 /// <summary>One request to the voters of many groups, which lasts until the responses cover each group.</summary>
 /// <remarks>
 /// Each response reports the node's state in every group, so there is no plan that could become outdated. A group is
-/// covered by a majority of one epoch's voters that includes an active one or enough sources. That majority was not
-/// sealed when the poll began, so no later epoch had chosen anything, and it has a row for every key with a value.
+/// covered by a majority of one epoch's voters, and by an active one or enough sources. That majority was not
+/// sealed when the poll began, so no later epoch had chosen anything, and they have a row for every key with a value.
 /// </remarks>
 internal abstract class GroupPoll<TReply>(
     ConsensusNode node, ConsistentType type, PartitionSpan partitions, Instant deadline) : ConsensusTask(node)
@@ -76,7 +76,7 @@ internal abstract class GroupPoll<TReply>(
     private bool IsResponsive(NodeId peer) => Node.IsReachable(peer) && !Node.IsSuspect(peer);
 
     private ImmutableArray<NodeId> OwnersIn(ClusterView? view, int offset) =>
-        view?.Ring.PreferenceList(partitions.At(offset), type.NVal) ?? [];
+        view is null ? [] : GroupOwners.Of(view.Ring, type, partitions.At(offset), Node.View.FormatLevel);
 
     private IEnumerable<NodeId> OwnersOf(int offset) =>
         OwnersIn(Node.View, offset).AddRange(OwnersIn(Node.View.Other, offset));
@@ -126,7 +126,7 @@ internal abstract class GroupPoll<TReply>(
             foreach (var other in Replies)
             {
                 if (other.States[offset].Epoch != state.Epoch) continue;
-                voters++;
+                if (!other.States[offset].IsRetired) voters++;
                 if (other.States[offset].SourcesNeeded > 0) sources++;
             }
 

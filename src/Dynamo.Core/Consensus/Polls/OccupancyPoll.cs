@@ -30,7 +30,7 @@ internal sealed class OccupancyPoll(ConsensusNode node, ConsistentType type, Fin
             if (reply.States[offset] is not { IsActive: true } state) continue;
             var votes = 0;
             foreach (var other in Replies)
-                if (other.IsEmpty[offset] && other.States[offset] == state) votes++;
+                if (other.IsEmpty[offset] && other.States[offset].Epoch == state.Epoch) votes++;
             if (votes >= state.Majority) return true;
         }
 

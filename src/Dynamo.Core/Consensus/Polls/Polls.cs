@@ -19,7 +19,7 @@ internal static class Polls
         {
             case TermsGet get:
                 var terms = GroupsOf(get.Range.Bucket, get.Partitions) is { } searched
-                    ? new TermScan(node, searched, from, get).Read()
+                    ? Redirect(new TermScan(node, searched, from, get).Read(), searched)
                     : null;
                 node.Send(from, terms ?? new TermsReply(get.Id, [], [], null, []));
                 break;
@@ -54,9 +54,9 @@ internal static class Polls
         }
     }
 
-    /// <summary>Returns whether the node has every value that it has accepted in the group's epoch.</summary>
+    /// <summary>Returns whether the node has every value that it has accepted as a voter or a source.</summary>
     public static bool KeepsVotes(this ConsensusGroup group) =>
-        group.Role is GroupRole.Active or GroupRole.Syncing && group.Configuration.Epoch > 0;
+        (group.Role is GroupRole.Active or GroupRole.Syncing && group.Configuration.Epoch > 0) || group.IsRetiredSource;
 
     /// <summary>Returns the state to report. It must be taken after the rows, whose reading may find damage.</summary>
     public static VoterState StateOf(ConsensusGroup? group)
@@ -67,6 +67,16 @@ internal static class Polls
         var isActive = role == GroupRole.Active;
         return new VoterState(
             configuration.Epoch, configuration.Voters.Length, isActive,
-            isSource && !isActive ? configuration.SourcesNeeded : 0);
+            isSource && !isActive ? configuration.SourcesNeeded : 0)
+        {
+            IsSettled = group.Settlement.IsComplete && group.MovesGradually,
+            IsRetired = role == GroupRole.Retired,
+        };
     }
+
+    // A poll of one group starts with its owners, which may not have the rows yet.
+    private static TermsReply? Redirect(TermsReply? reply, ArraySegment<ConsensusGroup?> groups) =>
+        reply is not null && groups is [{ IsServing: false, Configuration: var configuration }]
+            ? reply with { Voters = [.. configuration.Nodes.Union(configuration.Sources)] }
+            : reply;
 }

@@ -4,8 +4,9 @@ namespace Dynamo.Core;
 
 /// <summary>A voter's read of a range, which extends <see cref="QuorumRead"/> to a page of rows.</summary>
 /// <remarks>
-/// A key with a chosen value has a row on at least one voter of any majority that takes part, so the union of their keys
-/// misses none. A row is returned if <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
+/// Any majority of the voters has a row for each key whose value was chosen in this epoch. An active voter, or enough
+/// sources, have those of earlier epochs. The union of their keys therefore misses none. A row is returned if
+/// <see cref="QuorumRead"/> would return it. The coordinator reads every other key.
 /// </remarks>
 internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key scope, PendingOperation pending)
     : ConsensusTask(node)
@@ -19,15 +20,24 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     private readonly GroupConfiguration _configuration = group.Configuration;
     private readonly int _ownIndex = group.VoterIndex;
     private readonly List<RangeCheckReply> _replies = [];
+    private readonly bool _isActive = group.IsServing, _isEpochSettled = group.Settlement.IsComplete;
+
+    // The former voters whose responses are awaited, or null if they have not been queried.
+    private List<NodeId>? _retired;
     private RowPage _page = null!;
     private RangeCheck _check = null!;
     private VoteCount _votes;
     private bool _wantsEveryVoter, _wasQueued;
 
+    // A reader that is not active is a source itself.
+    private bool CoversEarlierEpochs =>
+        _isActive || _replies.Exists(static reply => reply.Coverage == RowCoverage.Complete)
+        || 1 + _replies.Count(static reply => reply.Coverage == RowCoverage.Source) >= _configuration.SourcesNeeded;
+
     /// <summary>Responds to another voter's check.</summary>
     public static void OnCheck(ConsensusNode node, ConsensusGroup? group, NodeId from, RangeCheck check)
     {
-        var page = group?.VotesIn(check.Epoch) != true || !group.ReadsRanges() ? null
+        var page = group is null || group.Configuration.Epoch != check.Epoch || !group.ChecksRanges() ? null
             : group.ScanRange(check.Partition, check.Range, check.Count + MaxExtraRows, withValues: false);
         var reply = page is null || HasQuarantinedKey(node, page)
             ? new RangeCheckReply(check.Id, RangeCheckResult.Abstained, [])
@@ -35,6 +45,7 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             : new RangeCheckReply(
                 check.Id, page.IsLast ? RangeCheckResult.Different : RangeCheckResult.Truncated,
                 [.. page.Rows.Select(static row => new RowEntry(row.Key, row.Row.Accepted, false, Record.Empty))]);
+        if (page is not null && group!.MovesGradually) reply = reply with { Coverage = group.Coverage() };
 
         // A scan sees queued accepts, which are no votes yet.
         if (node.HasPendingWrites) node.SendWhenDurable(from, reply);
@@ -74,7 +85,8 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
 
     public override void OnResponse(NodeId from, Message response)
     {
-        if (response is not RangeCheckReply reply || !_votes.Add(from, reply.Result != RangeCheckResult.Abstained)) return;
+        if (response is not RangeCheckReply reply) return;
+        if (!_votes.Add(from, reply.Result != RangeCheckResult.Abstained) && _retired?.Remove(from) != true) return;
         if (reply.Result != RangeCheckResult.Abstained) _replies.Add(reply);
         Continue();
     }
@@ -82,19 +94,20 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
     public override void OnTimer()
     {
         _wantsEveryVoter = false;
-        if (_votes.HasMajority) Complete();
+        if (_votes.HasMajority && CoversEarlierEpochs) Complete();
         else if (Node.Now >= pending.Deadline) Fail();
-        else if (!QueryNextVoter()) WakeAt(pending.Deadline);
+        else if (!QueryNextVoter() && !QueryRetired()) WakeAt(pending.Deadline);
     }
 
     private static bool HasQuarantinedKey(ConsensusNode node, RowPage page) =>
         page.Rows.Exists(row => node.Quarantine.Contains(row.Key));
 
-    private bool NeedsEveryVoter(ConsistentRow row) => !row.Accepted.IsNone && row.Accepted.Epoch != _configuration.Epoch;
+    private bool NeedsEveryVoter(ConsistentRow row) =>
+        !_isEpochSettled && !row.Accepted.IsNone && row.Accepted.Epoch != _configuration.Epoch;
 
     private void Continue()
     {
-        if (_votes.HasMajority && !(_wantsEveryVoter && _votes.IsWaiting))
+        if (_votes.HasMajority && CoversEarlierEpochs && !(_wantsEveryVoter && _votes.IsWaiting))
         {
             Complete();
             return;
@@ -106,6 +119,17 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             Fail();
             return;
         }
+
+        if (!_votes.IsWaiting && !QueryNextVoter() && !QueryRetired() && _retired is not [_, ..]) Fail();
+    }
+
+    private bool QueryRetired()
+    {
+        if (_retired is not null || CoversEarlierEpochs || !group.MovesGradually) return false;
+        _retired = [.. _configuration.Sources.Except(_configuration.Nodes).Where(Node.IsReachable)];
+        foreach (var source in _retired) Node.Send(source, _check);
+        WakeAfter(Node.HedgeDelay(_configuration));
+        return _retired.Count > 0;
     }
 
     private bool QueryNextVoter()
@@ -154,6 +178,9 @@ internal sealed class RangeRead(ConsensusNode node, ConsensusGroup group, Key sc
             foreach (var list in lists)
                 if (list.GetValueOrDefault(key) != row.Accepted) agreeing--;
             var needed = NeedsEveryVoter(row) ? _configuration.Voters.Length : _configuration.Majority;
+
+            // Unless the reader is active, a single source may be the only node with a chosen value.
+            if (row.Accepted.IsNone && !_isActive) needed = 1 + _replies.Count;
             var isChosen = agreeing >= needed && row.Accepted != RangeScan.Unsynced;
             if (!isChosen || !row.IsReadableAt(Node.Now, Node.View)) rows.Add(new RangeRow(key, Record.Empty));
             else if (row.HasContent) rows.Add(new RangeRow(key, row.Record));

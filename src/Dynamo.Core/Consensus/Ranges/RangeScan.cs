@@ -6,14 +6,18 @@ internal static class RangeScan
     /// <summary>The accepted ballot that a page shows for a row that is not synced. No key has one in epoch 0.</summary>
     public static readonly Ballot Unsynced = Ballot.Of(epoch: 0, round: 0, voter: 1);
 
-    /// <summary>Returns whether a voter takes part in range reads.</summary>
-    /// <remarks>
-    /// A majority of such voters has a row for every key with a chosen value, because it either includes an active
-    /// voter or consists of enough sources.
-    /// </remarks>
+    /// <summary>Returns whether a voter executes range reads, for which it should have most of the rows.</summary>
     public static bool ReadsRanges(this ConsensusGroup group) => group.IsServing
         || (group is { IsVoting: true, IsOwnSource: true, Configuration: var configuration }
-            && configuration.Majority >= configuration.SourcesNeeded);
+            && (group.MovesGradually || configuration.Majority >= configuration.SourcesNeeded));
+
+    /// <summary>Returns whether a node compares its keys with those of a range read.</summary>
+    public static bool ChecksRanges(this ConsensusGroup group) =>
+        group.ReadsRanges() || group.IsRetiredSource || group is { IsVoting: true, MovesGradually: true };
+
+    /// <summary>Returns the coverage of a node that <see cref="ChecksRanges"/>.</summary>
+    public static RowCoverage Coverage(this ConsensusGroup group) =>
+        group.IsServing ? RowCoverage.Complete : group.IsOwnSource ? RowCoverage.Source : RowCoverage.Partial;
 
     /// <summary>Returns the first rows of a range in its direction, or null if the store fails or is damaged.</summary>
     /// <param name="group">The group, whose role changes if damage is found.</param>
@@ -42,7 +46,7 @@ internal static class RangeScan
             bytes += key.Name.Length + (withValues ? row.Record.EstimatedSize : 0);
         }
 
-        return group.ReadsRanges() ? new RowPage(rows, IsLast: rows.Count == scanned.Count) : null;
+        return group.ChecksRanges() ? new RowPage(rows, IsLast: rows.Count == scanned.Count) : null;
     }
 
     /// <summary>Returns a page's stored rows, and one more, which tells whether the page is the last.</summary>

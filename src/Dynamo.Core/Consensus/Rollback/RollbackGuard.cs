@@ -2,7 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>Detects that this store was rolled back to an earlier copy, and ignores peers whose stores were.</summary>
 /// <remarks>
-/// A store keeps a counter for each peer, its <em>mark</em>, which grows at every start and shortly after every change
+/// A store keeps a counter for each peer, its <em>mark</em>, which grows at every start and after every change
 /// to consensus state. The peer remembers the highest mark that it has seen, so it can tell a copy from the original.
 /// <code>
 ///   Loading --> Checking --every peer has confirmed its mark, or a timeout--> Cleared
@@ -16,7 +16,6 @@ internal sealed class RollbackGuard
     // Distinguishes the guard's writes from those of the ConsensusNode.
     private const ulong WriteBit = 1UL << 62;
 
-    private static readonly TimeSpan AdvanceDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     // A peer that is down must not keep the others from forming a majority.
@@ -25,10 +24,11 @@ internal sealed class RollbackGuard
 
     private readonly SortedDictionary<NodeId, MarkExchange> _exchanges = [];
     private readonly Dictionary<WriteId, Action<bool>?> _writes = [];
+    private readonly MarkSchedule _schedule = new();
     private readonly Func<ConsensusNode> _node;
     private readonly Action _onCleared, _onRolledBack;
     private Phase _phase;
-    private Instant _phaseDeadline = Instant.Never, _advanceAt = Instant.Never;
+    private Instant _phaseDeadline = Instant.Never;
     private RollbackDetected? _detection;
     private ulong _lastId;
 
@@ -101,12 +101,12 @@ internal sealed class RollbackGuard
         if (IsGuarded(to, message)) ExchangeWith(to)?.BeforeSend();
     }
 
-    /// <summary>Notes that a write of consensus state has been queued. The next marks are written after it.</summary>
-    public void OnStoreChanged()
+    /// <summary>Notes that this step writes a group's rows or state. The next marks are written after it.</summary>
+    public void OnGroupChanged(ConsensusGroup group)
     {
-        if (_advanceAt != Instant.Never || !IsEnabled) return;
-        _advanceAt = Node.Now + AdvanceDelay;
-        WakeBy(_advanceAt);
+        if (!IsEnabled) return;
+        _schedule.OnGroupChanged(group, Node.Now);
+        WakeBy(_schedule.Deadline);
     }
 
     public void OnTime()
@@ -114,13 +114,8 @@ internal sealed class RollbackGuard
         var now = Node.Now;
         if (now < Deadline) return;
         if (now >= _phaseDeadline) OnPhaseTimeout();
-        if (now >= _advanceAt)
-        {
-            _advanceAt = Instant.Never;
-            foreach (var exchange in _exchanges.Values) exchange.OnStoreChanged();
-        }
-
-        Deadline = Instant.Min(_phaseDeadline, _advanceAt);
+        foreach (var peer in _schedule.TakeDue(Node)) _exchanges.GetValueOrDefault(peer)?.OnStoreChanged();
+        Deadline = Instant.Min(_phaseDeadline, _schedule.Deadline);
         foreach (var exchange in _exchanges.Values)
         {
             if (now >= exchange.DueAt) exchange.Repeat();

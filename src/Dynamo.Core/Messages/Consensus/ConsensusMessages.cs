@@ -41,6 +41,9 @@ internal sealed record ConsistentReply(RequestId Id, ulong Sequence, CallStatus 
 
     /// <summary>Whether a write that <see cref="ConsistentOperation.Yields"/> met another proposer.</summary>
     public bool WasPreempted { get; init; }
+
+    /// <summary>The voters to which a node without a vote redirects the call. Needs protocol level 9.</summary>
+    public ImmutableArray<NodeId> Voters { get; init; } = [];
 }
 
 /// <summary>The result of a <see cref="ConsistentCall"/>.</summary>
@@ -202,3 +205,21 @@ internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message;
 
 /// <summary>A node-local notice to the coordinator that a peer may have a new session.</summary>
 internal sealed record VoterRestarted(NodeId Node) : Message;
+
+/// <summary>A request for the keys whose accepts the sender may have missed, latest first.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Before">The position at which the previous page ended, or the highest value for the first page.</param>
+internal sealed record MissedKeysGet(RequestId Id, long Before) : Message
+{
+    public const int Level = 9;
+}
+
+/// <summary>The response to <see cref="MissedKeysGet"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="Next">The position of the next page, or 0 if there is none.</param>
+/// <param name="Accepts">The accepts.</param>
+internal sealed record MissedKeysReply(RequestId Id, long Next, ImmutableArray<KeyBallot> Accepts)
+    : Message, IConsensusResponse;
+
+/// <summary>A key, and a ballot that a voter has accepted for it.</summary>
+internal readonly record struct KeyBallot(Key Key, Ballot Accepted);

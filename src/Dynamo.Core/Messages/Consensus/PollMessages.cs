@@ -27,9 +27,15 @@ internal readonly record struct PartitionSpan(int First, int Count)
 /// <param name="Epoch">The epoch, or 0.</param>
 /// <param name="Voters">The number of voters in that epoch.</param>
 /// <param name="IsActive">Whether the voter has completed its sync.</param>
-/// <param name="SourcesNeeded">If the voter is a syncing source, the number of sources needed; otherwise 0.</param>
+/// <param name="SourcesNeeded">For a syncing or retired source, the number of sources needed; otherwise 0.</param>
 internal readonly record struct VoterState(int Epoch, int Voters, bool IsActive, int SourcesNeeded)
 {
+    /// <summary>Whether an active voter needs only a majority for rows of earlier epochs. Needs level 9.</summary>
+    public bool IsSettled { get; init; }
+
+    /// <summary>Whether the node is only a source, and does not count as a voter. Needs level 9.</summary>
+    public bool IsRetired { get; init; }
+
     public int Majority => (Voters / 2) + 1;
 }
 

@@ -53,6 +53,8 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
                 OnPut(node, store, put.Partition, put.Key, row);
             else if (change is StoreChange.RemoveRecord remove && store.Rows.Remove(remove.Key, out var removed))
                 OnRemove(node, store, remove.Partition, remove.Key, removed);
+            else if (change is StoreChange.PutCell cell && cell.Name.StartsWith("settled/", StringComparison.Ordinal))
+                OnSettled(node, store, cell.Name);
         }
     }
 
@@ -132,6 +134,26 @@ internal sealed class StoreInvariants(Simulator simulator, Action<SimulatedNode,
             if (theirs.Active(partition)?.Report.Configuration.Epoch == state.Report.Configuration.Epoch
                 && theirs.Rows.TryGetValue(key, out var older) && older.Accepted < row.Accepted && older.HasContent)
                 violate(node, $"reaped {key} while {voter} still had an older value");
+        }
+    }
+
+    private void OnSettled(SimulatedNode node, Store store, string metadataName)
+    {
+        var (partition, state) = store.Groups.FirstOrDefault(group =>
+            metadataName == EpochSettlement.MetadataName(new GroupId(node.ConsistentType, group.Key)));
+        if (state?.Report is not { Role: GroupRole.Active, Configuration: { Epoch: var epoch } configuration }) return;
+        foreach (var voter in configuration.Nodes.Select(simulator.NodeOf))
+        {
+            if (!HasHad(voter, partition, state.Report with { IsSource = true })
+                && !HasHad(voter, partition, state.Report with { IsSource = false }))
+                violate(node, $"settled {configuration} of {partition} before {voter.Name} was active");
+            if (StoreOf(voter).Active(partition)?.Report.Configuration.Epoch != epoch) continue;
+            foreach (var (key, theirs) in StoreOf(voter).Rows)
+            {
+                if (theirs.Accepted.Epoch < epoch && store.Rows.TryGetValue(key, out var own) && !own.Accepted.IsNone
+                    && own.Accepted < theirs.Accepted && simulator.Ring.PartitionOf(key) == partition)
+                    violate(node, $"settled epoch {epoch}, although {voter.Name} has a higher ballot for {key}");
+            }
         }
     }
 

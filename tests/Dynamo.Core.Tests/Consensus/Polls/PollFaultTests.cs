@@ -40,7 +40,11 @@ public sealed class PollFaultTests
     {
         private const int Steps = 60, StepsPerTable = 15, Keys = 10;
 
-        private readonly ConsistentCluster _c = new(nodes: 3 + (int)(seed % 3), seed: seed, partitions: 16);
+        // Copying voters form a majority only if a group gains several at once.
+        private readonly ConsistentCluster _c = new(
+            nodes: 3 + (int)(seed % 3), seed: seed, partitions: 16,
+            level: bug == Bug.CopyingVoterProvesEmptiness ? MoveSteps.Level - 1 : FormatLevel.Newest);
+
         private readonly Prng _random = new(seed);
         private readonly SortedDictionary<Key, string> _items = [];
         private readonly HashSet<string> _unknown = [];

@@ -175,7 +175,8 @@ public sealed class PollTests
     [Fact]
     public void Voters_that_are_all_still_copying_do_not_pass_for_an_empty_group()
     {
-        var c = new ConsistentCluster();
+        // At this level, a group replaces all its voters at once.
+        var c = new ConsistentCluster(level: MoveSteps.Level - 1);
         var table = new TableClient(c);
         var items = table.Fill(40);
         c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message);

@@ -1,0 +1,80 @@
+namespace Dynamo.Core.Tests;
+
+/// <summary>The five voters of the table catalog's group.</summary>
+public sealed class CatalogVoterTests
+{
+    private static readonly Key Definition = TableType.CatalogKey("orders");
+
+    // Each letter is the zone of the next node in ring order, and each digit the position of an owner.
+    [Theory]
+    [InlineData("aaaa", "012")]
+    [InlineData("aaaaaa", "01234")]
+    [InlineData("ababab", "01234")]
+    [InlineData("abcaab", "01235")]
+    [InlineData("abcaaa", "012")]
+    public void The_extra_owners_give_no_zone_a_majority(string zones, string expected)
+    {
+        var members = zones.Select(static (zone, i) => new RingMember(new NodeId($"n{i}"), Zone: $"{zone}")).ToList();
+        var partition = PartitionId.Of(Definition.Position, 8);
+        var ring = new Ring(
+            members, [.. Enumerable.Range(8 - partition.Index, 8).Select(i => members[i % 8 % members.Count].Node)]);
+
+        var owners = GroupOwners.Of(ring, TableType.Name, 3, partition, GroupOwners.Level);
+
+        Assert.Equal(expected, string.Concat(owners.Select(static node => node.Name[1])));
+        Assert.Equal(3, GroupOwners.Of(ring, "accounts", 3, partition, GroupOwners.Level).Length);
+    }
+
+    [Fact]
+    public void The_group_grows_once_the_last_node_is_upgraded()
+    {
+        var cluster = Start(GroupOwners.Level - 1);
+        foreach (var node in cluster.Nodes)
+        {
+            Assert.Equal(3, VotersOf(cluster).Count);
+            cluster.Kill(node);
+            cluster.FormatLevels[node] = GroupOwners.Level;
+            cluster.Start(node);
+            cluster.Run(TimeSpan.FromSeconds(10));
+        }
+
+        foreach (var node in cluster.Owners(Definition).Skip(1)) cluster.Kill(node);
+        cluster.Run(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(5, VotersOf(cluster).Count);
+        Assert.All(cluster.Nodes.Where(cluster.IsUp), node => Assert.IsType<Found>(cluster.Get(node, Definition)));
+    }
+
+    [Fact]
+    public void Accepting_a_loss_recovers_the_catalog_from_the_extra_voters()
+    {
+        var cluster = Start(GroupOwners.Level);
+        foreach (var node in cluster.Owners(Definition)) cluster.Kill(node, wipe: true);
+        foreach (var node in cluster.Owners(Definition)) cluster.Start(node);
+        cluster.Run(TimeSpan.FromSeconds(20));
+        Assert.False(cluster.Get(cluster.Nodes[0], Definition).IsSuccess);
+
+        Assert.IsType<Stored>(cluster.Execute(cluster.Nodes[0], new AcceptLossRequest(TableType.Name)));
+
+        Assert.IsType<Found>(cluster.Get(cluster.Nodes[0], Definition));
+        Assert.Equal(5, VotersOf(cluster).Count);
+    }
+
+    private static VirtualCluster Start(int level)
+    {
+        var cluster = new VirtualCluster(6, 1, 8, NodeSettings.Standard with { FormatLevel = level });
+        cluster.Execute(cluster.Nodes[0], TableType.Creation);
+        cluster.Run(TimeSpan.FromSeconds(10));
+        var write = ConsistentCluster.Write("definition", key: Definition) with { MayWriteTables = true };
+        Assert.IsType<Stored>(cluster.Execute(cluster.Nodes[0], write));
+        cluster.Run(TimeSpan.FromSeconds(1));
+        return cluster;
+    }
+
+    private static List<NodeId> VotersOf(VirtualCluster cluster)
+    {
+        var name = ConsistentType.GroupCell(TableType.Name, GroupOwners.CatalogPartition(cluster.Ring));
+        var state = GroupState.Decode(cluster.Store(cluster.Owners(Definition)[0]).Cell(name)!.Value.Span)!;
+        return [.. state.Report.Configuration.Nodes];
+    }
+}

@@ -1,0 +1,155 @@
+using static Dynamo.Core.Tests.LargeGroup;
+
+namespace Dynamo.Core.Tests;
+
+/// <summary>Groups serve ranges and index queries while they move, and need no rounds for them afterwards.</summary>
+public sealed class MovingGroupTests
+{
+    [Fact]
+    public void A_group_gains_one_voter_at_a_time_however_long_the_copy_takes()
+    {
+        var c = new ConsistentCluster();
+        var table = new TableClient(c);
+        var items = table.Fill(24);
+        c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message);
+
+        var added = Join(c, 3, leaving: [.. c.Owners]);
+        c.Run(8);
+        AssertServed();
+        c.Cluster.Wire = (from, _, message) => !IsPageRequest(message) || !added.Contains(from);
+        c.Run(90);
+        AssertServed();
+
+        Assert.All(Partitions(c), p => Assert.Single(c.ReportAt(added[0], p)!.Configuration.Nodes.Intersect(added)));
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.Settle();
+        AssertServed();
+
+        void AssertServed()
+        {
+            Assert.Equal(items, table.Scan(added[0]));
+            Assert.Equal(items, table.Query(added[1]));
+            Assert.Equal(items, Partitions(c).SelectMany(p => table.Query(added[2], partition: p)!).Order());
+            Assert.True(table.TryPut(added[0], table.KeyOf(0), TableClient.ValueOf("red")));
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_former_voter_supplies_the_keys_that_the_only_remaining_source_has_missed(bool usesIndex)
+    {
+        var c = new ConsistentCluster();
+        var table = new TableClient(c);
+        var (down, behind, leaving) = (c.Cluster.Nodes[0], c.Cluster.Nodes[1], c.Cluster.Nodes[2]);
+        c.Cluster.Wire = (_, to, message) => to != behind || message is not (PaxosPrepare or PaxosAccept);
+        var items = table.Fill(24);
+        c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message) && message is not MissedKeysGet;
+        var added = Join(c, 1, leaving)[0];
+        c.RunUntil(() => Partitions(c).All(p => c.ReportAt(added, p)?.Role == GroupRole.Syncing));
+
+        c.Cluster.Kill(down);
+        c.Run(10);
+
+        Assert.Contains(Enumerable.Range(0, 24), i => !c.RowAt(behind, table.KeyOf(i)).Exists);
+        Assert.Equal(items, usesIndex ? table.Query(added) : table.Scan(added));
+    }
+
+    [Fact]
+    public void A_voter_with_a_new_disk_confirms_ranges_while_another_is_down()
+    {
+        var c = new ConsistentCluster();
+        var table = new TableClient(c);
+        var (items, wiped) = (table.Fill(24), c.Owners[0]);
+        c.Cluster.Wire = (from, _, message) => from != wiped || !IsPageRequest(message);
+        c.Restart(wiped, wipe: true);
+        c.Run(10);
+
+        c.Cluster.Kill(c.Owners[1]);
+        c.Run(10);
+
+        Assert.Equal(items, table.Scan(wiped));
+        Assert.Equal(items, table.Query(wiped));
+    }
+
+    [Theory]
+    [InlineData(MoveSteps.Level - 1)]
+    [InlineData(FormatLevel.Newest)]
+    public void After_a_join_and_a_restart_reads_write_nothing_while_a_node_is_down(int level)
+    {
+        var c = new ConsistentCluster(level: level);
+        var table = new TableClient(c);
+        var items = table.Fill(24);
+        var added = Join(c, 1)[0];
+        c.Run(10);
+        c.Cluster.Kill(c.Owners[0]);
+        foreach (var node in c.Cluster.Nodes.Where(c.Cluster.IsUp)) c.Restart(node);
+        c.Run(10);
+
+        var sent = c.Capture(() =>
+        {
+            Assert.Equal(items, table.Scan(added));
+            Assert.Equal(items, table.Query(added));
+            for (var i = 0; i < items.Count; i++) Assert.IsType<Found>(c.Cluster.Get(added, table.KeyOf(i)));
+        });
+
+        Assert.DoesNotContain(sent, static message => message is PaxosPrepare or PaxosAccept);
+    }
+
+    [Fact]
+    public void An_epoch_is_not_settled_while_the_repair_of_an_inherited_row_fails()
+    {
+        var c = new ConsistentCluster();
+        var (key, reader, ahead) = (ConsistentCluster.Key, c.Owners[0], c.Owners[2]);
+        var group = new GroupId(ConsistentCluster.Type, c.Cluster.Ring.PartitionOf(key));
+        c.Put(reader, "chosen");
+        c.Run(5);
+        c.Cluster.WireAndLoopback = (from, to, message) => message switch
+        {
+            PaxosAccept accept => to == ahead && accept.Ballot.Epoch == 1,
+            PaxosPrepare prepare => from == ahead && prepare.Ballot.Epoch == 1,
+            RowsReply => from != ahead || c.ReportAt(to, group.Partition)!.Role == GroupRole.Active,
+            _ => true,
+        };
+        Assert.False(c.Cluster.Execute(ahead, ConsistentCluster.Write("unchosen")).IsSuccess);
+
+        c.Cluster.Deliver(ahead, reader, new EpochRaise(ConsistentCluster.Type, 2));
+        c.Run(40);
+
+        Assert.True(IsSettledAt(ahead));
+        Assert.False(IsSettledAt(reader));
+        c.Cluster.WireAndLoopback = static (_, _, _) => true;
+        c.RunUntil(() => IsSettledAt(reader));
+        Assert.Equal(2, c.RowAt(reader).Accepted.Epoch);
+
+        bool IsSettledAt(NodeId node) => c.Cluster.Store(node).Cell(EpochSettlement.MetadataName(group)) is not null;
+    }
+
+    [Fact]
+    public void Below_level_9_a_move_sends_nothing_that_older_nodes_cannot_read()
+    {
+        var c = new ConsistentCluster(level: MoveSteps.Level - 1);
+        var table = new TableClient(c);
+        var (items, at, sent) = (table.Fill(8), c.Owners[0], new List<Message>());
+        var copiesFrom = c.Cluster.Now + TimeSpan.FromSeconds(10);
+        c.Cluster.Wire = (_, _, message) =>
+        {
+            sent.Add(message);
+            return !IsPageRequest(message) || c.Cluster.Now > copiesFrom;
+        };
+
+        Join(c, 1);
+        for (var i = 0; i < 10; i++, c.Run(3))
+        {
+            Assert.Equal(items, table.Scan(at));
+            Assert.Equal(items, table.Query(at));
+        }
+
+        Assert.DoesNotContain(sent, static message => message.Describe().Level >= MoveSteps.Level
+            || message is ConsistentReply { Voters.IsEmpty: false } or RangeCheckReply { Coverage: not 0 }
+            || (message is IPollReply poll && poll.States.Any(static state => state.IsSettled || state.IsRetired)));
+    }
+
+    private static IEnumerable<PartitionId> Partitions(ConsistentCluster c) =>
+        Enumerable.Range(0, c.Cluster.Ring.PartitionCount).Select(static index => new PartitionId(index));
+}
