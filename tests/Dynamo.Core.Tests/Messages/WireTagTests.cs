@@ -68,7 +68,7 @@ public class WireTagTests
             + " ChangesGet=130 ChangesGetReply=131"
             + " SummaryGet=150 SummaryGetReply=151 EpochRaise=165"
             + " MarkReport=180 MarkReply=181"
-            + " PageGet=185 PageMatch=186"
+            + " PageGet=185 PageMatch=186 MissedKeysGet=187 MissedKeysReply=188"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
