@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Dynamo.Core;
 
 /// <summary>The coordinator's side of a get or write of one consistent key.</summary>
@@ -59,6 +61,15 @@ internal sealed class InFlightConsistent : InFlightCalls
             Capture = write.Capture,
         };
         Result = Node.Decode(_key, write.Context, ref _operation);
+        if (Result is not null) return;
+        if (_key.Bucket == TableType.CatalogBucket && _operation.Condition == WriteCondition.Unchanged)
+            new StampUpdate(this, Encoding.UTF8.GetString(_key.SortKey), _operation.Version, OnStamped).Start();
+        else Write();
+    }
+
+    private void OnStamped(Outcome? failure)
+    {
+        Result = failure;
         if (Result is null) Write();
     }
 

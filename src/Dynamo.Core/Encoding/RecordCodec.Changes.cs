@@ -7,7 +7,8 @@ namespace Dynamo.Core;
 /// <code>
 ///   changes:  16381, length, then: count, change*
 ///   change:   log, version, time, flags (1 expiry, 2 transaction), attempt (8 bytes) if flagged, old image, new image
-///   capture:  log, expiry (0 or 1), step count, image*, note image
+///   stub:     log, first version, time, 4, last version, 0, 0 (from protocol level 9)
+///   capture:  log, flags (1 expiry, 4 leaves a stub), step count, image*, note image
 ///   log:      id (8 bytes), shards
 ///   image:    0 for none, 1 and the bytes, or 2 for the implied one
 /// </code>
@@ -19,15 +20,15 @@ public static partial class RecordCodec
     private const int ChangesMarker = 0x3FFD;
     private const int MaxChanges = 4096, MaxChangesBytes = 2 * MaxBodyBytes;
     private const byte NoImage = 0, InlineImage = 1, ImpliedImage = 2;
-    private const byte ExpiryFlag = 1, TransactionFlag = 2;
+    private const byte ExpiryFlag = 1, TransactionFlag = 2, StubFlag = 4;
 
     /// <summary>Returns whether an encoded record has pending changes or a captured intent.</summary>
     internal static bool IsCaptured(ReadOnlySpan<byte> record) => LogsOf(record) is not null;
 
-    /// <summary>Returns whether an encoded record, or its version metadata, is both captured and deleted.</summary>
+    /// <summary>Returns whether an encoded record or its version metadata is a captured or locked tombstone.</summary>
     internal static bool IsCapturedTombstone(ReadOnlySpan<byte> record)
     {
-        if (!IsCaptured(record)) return false;
+        if (!HasIntent(record) && !HasChanges(record)) return false;
         var from = new WireReader(record);
         SkipRanges(ref from);
         if (from.Count(MaxSiblings) != 1) return false;
@@ -49,7 +50,9 @@ public static partial class RecordCodec
             Write(to, change.Log);
             to.Signed(change.Version);
             to.Signed(change.Time);
-            to.Byte((byte)((change.IsExpiry ? ExpiryFlag : 0) | (change.Attempt != 0 ? TransactionFlag : 0)));
+            var flags = (change.IsExpiry ? ExpiryFlag : 0) | (change.Attempt != 0 ? TransactionFlag : 0);
+            to.Byte(change.IsStub ? StubFlag : (byte)flags);
+            if (change.IsStub) to.Signed(change.SpilledThrough);
             if (change.Attempt != 0) to.Fixed64(change.Attempt);
             WriteImage(to, change.Old, previous);
             WriteImage(to, change.New, current);
@@ -69,10 +72,16 @@ public static partial class RecordCodec
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
         {
             var (log, version, time, flags) = (ReadLog(ref from), from.Signed(), from.Signed(), from.Byte());
-            if (flags > (ExpiryFlag | TransactionFlag)) from.Fail("A change has unknown flags.");
+            if (flags > StubFlag) from.Fail("A change has unknown flags.");
+            var spilledThrough = flags == StubFlag ? from.Signed() : 0;
             var attempt = (flags & TransactionFlag) != 0 ? from.Fixed64() : 0;
             var (old, next) = (ReadImage(ref from, source, previous), ReadImage(ref from, source, current));
-            changes.Add(new(log, version, time, old, next) { Attempt = attempt, IsExpiry = (flags & ExpiryFlag) != 0 });
+            changes.Add(new(log, version, time, old, next)
+            {
+                Attempt = attempt,
+                IsExpiry = (flags & ExpiryFlag) != 0,
+                SpilledThrough = spilledThrough,
+            });
             previous = next ?? previous;
         }
 
@@ -95,7 +104,7 @@ public static partial class RecordCodec
     internal static void Write(WireWriter to, Capture capture)
     {
         Write(to, capture.Log);
-        to.Bool(capture.IsExpiry);
+        to.Byte(capture.LeavesStub ? StubFlag : capture.IsExpiry ? ExpiryFlag : default);
         to.Count(capture.Steps.Length);
         foreach (var step in capture.Steps) WriteImage(to, CapturedChange.ImageOf(step), implied: null);
         WriteImage(to, capture.Note, implied: null);
@@ -103,12 +112,14 @@ public static partial class RecordCodec
 
     internal static Capture ReadCapture(ref WireReader from)
     {
-        var (log, isExpiry, steps) = (ReadLog(ref from), from.Bool(), ImmutableArray.CreateBuilder<Value?>());
+        var (log, flags, steps) = (ReadLog(ref from), from.Byte(), ImmutableArray.CreateBuilder<Value?>());
+        if (flags is not (0 or ExpiryFlag or StubFlag)) from.Fail("A capture has unknown flags.");
         for (var left = from.Count(Capture.MaxSteps); left > 0 && !from.Failed; left--)
             steps.Add(ReadImage(ref from, default, implied: null));
         return new Capture(log)
         {
-            IsExpiry = isExpiry,
+            IsExpiry = flags == ExpiryFlag,
+            LeavesStub = flags == StubFlag,
             Steps = steps.DrainToImmutable(),
             Note = ReadImage(ref from, default, implied: null),
         };
@@ -160,7 +171,7 @@ public static partial class RecordCodec
     private static List<LogId>? LogsOf(ReadOnlySpan<byte> record)
     {
         var from = new WireReader(record);
-        List<LogId>? logs = CaptureOfIntent(ref from) is { } capture ? [capture.Log] : null;
+        List<LogId>? logs = CaptureOfIntent(ref from, out _) is { } capture ? [capture.Log] : null;
         if (!HasChanges(from.Rest)) return logs;
         from = new WireReader(SkipPending(ref from));
         for (var left = from.Count(MaxChanges); left > 0 && !from.Failed; left--)
@@ -169,7 +180,9 @@ public static partial class RecordCodec
             if (logs?.Contains(log) != true) (logs ??= []).Add(log);
             from.Number();
             from.Number();
-            if ((from.Byte() & TransactionFlag) != 0) from.Fixed64();
+            var flags = from.Byte();
+            if (flags == StubFlag) from.Number();
+            if ((flags & TransactionFlag) != 0) from.Fixed64();
             for (var image = 0; image < 2; image++)
                 if (from.Byte() == InlineImage) from.Bytes(MaxBodyBytes);
         }

@@ -6,13 +6,16 @@ namespace Dynamo.Core;
 // Reads secondary index fields from an encoded record without decoding its values.
 public static partial class RecordCodec
 {
-    /// <summary>Returns the distinct index terms of a record's live siblings, or null if there are none.</summary>
+    /// <summary>Returns the distinct index terms of a record's live siblings and intent, or null for none.</summary>
     internal static List<IndexedTerm>? TermsOf(ReadOnlySpan<byte> record)
     {
         if (IsRowSet(record)) return null;
         var from = new WireReader(record);
         SkipRanges(ref from);
         var found = LogsOf(record)?.ConvertAll(static log => new IndexedTerm(LogId.Field, log.Term(), long.MaxValue));
+        if (HeadOfIntent(record) is { IsEmpty: false } intended)
+            foreach (var term in IndexedValue.TermsIn(intended))
+                (found ??= []).Add(new IndexedTerm(IndexedValue.Field, term, long.MaxValue));
         for (var siblings = from.Count(MaxSiblings); siblings > 0 && !from.Failed; siblings--)
         {
             SkipDot(ref from);
@@ -29,11 +32,12 @@ public static partial class RecordCodec
         return found is { Count: > 0 } ? Deduplicate(found) : null;
     }
 
-    /// <summary>Returns one term's <see cref="IndexedTerm.Ends"/>, or null if no live sibling has the term.</summary>
+    /// <summary>Returns one term's <see cref="IndexedTerm.Ends"/>, or null if the record lacks the term.</summary>
     internal static long? ExpiryOfTerm(ReadOnlySpan<byte> record, string field, ReadOnlySpan<byte> term)
     {
         if (IsRowSet(record)) return null;
         if (field == LogId.Field) return HasLogTerm(record, term) ? long.MaxValue : null;
+        if (field == IndexedValue.Field && IndexedValue.Contains(HeadOfIntent(record), term)) return long.MaxValue;
         var from = new WireReader(record);
         SkipRanges(ref from);
         long? expiry = null;

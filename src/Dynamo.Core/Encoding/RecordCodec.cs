@@ -399,7 +399,7 @@ public static partial class RecordCodec
         SkipRanges(ref from);
         var siblings = from.Count(MaxSiblings);
         var to = new WireWriter(from.Position - start + (siblings * 2 * MinSiblingBytes));
-        WriteIntent(to, intent?.Header());
+        WriteIntent(to, WithoutPayload(intent));
         if (!changes.IsEmpty) WritePending(to, [.. changes.Select(static c => c with { Old = null, New = null })], []);
         to.Raw(bytes.AsSpan(start, from.Position - start));
         for (; siblings > 0 && !from.Failed; siblings--)

@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// The intent that precedes the record of a locked key:
 /// <code>
 ///   16382, length, then: id, attempt (8 bytes), record bucket, record name, base, sibling count (0 or 1), sibling,
-///   and from protocol level 8 an optional capture
+///   from protocol level 8 an optional capture, and from level 9 a final 1 if the intent is indexed
 /// </code>
 /// </content>
 public static partial class RecordCodec
@@ -29,6 +29,7 @@ public static partial class RecordCodec
         body.Signed(intent.Base);
         Write(body, intent.Next is null ? [] : [intent.Next], includeExpiry: true);
         if (intent.Capture is not null) Write(body, intent.Capture);
+        if (intent.IsIndexed) body.Bool(true);
         to.Count(IntentMarker);
         to.Bytes(body.Written);
     }
@@ -45,7 +46,8 @@ public static partial class RecordCodec
         var intent = new Intent(from.Signed(), from.Fixed64(), ReadRecordKey(ref from), from.Signed());
         var nodes = default(NodeTable);
         var next = ReadSiblings(ref from, ref nodes, source);
-        if (from.Position < end && !from.Failed) intent = intent with { Capture = ReadCapture(ref from) };
+        if (from.Position < end - 1 && !from.Failed) intent = intent with { Capture = ReadCapture(ref from) };
+        if (from.Position == end - 1) intent = intent with { IsIndexed = from.Bool() };
         if (from.Position != end || next.Length > 1) from.Fail("An intent is malformed.");
         return next is [var only] ? intent with { Next = only } : intent;
     }
@@ -60,9 +62,23 @@ public static partial class RecordCodec
         return null;
     }
 
-    // Consumes an intent, without decoding its value.
-    private static Capture? CaptureOfIntent(ref WireReader record)
+    // Returns an intent for version metadata, which keeps only the index terms of a value.
+    private static Intent? WithoutPayload(Intent? intent) => intent is { IsIndexed: true, Next.Value: { } value }
+        ? intent with { Next = intent.Next with { Value = IndexedValue.Create(IndexedValue.TermsOf(value), []) } }
+        : intent?.Header();
+
+    // Returns the encoded terms of a record's intent, or nothing unless it is indexed.
+    private static ReadOnlySpan<byte> HeadOfIntent(ReadOnlySpan<byte> record)
     {
+        var from = new WireReader(record);
+        CaptureOfIntent(ref from, out var head);
+        return head;
+    }
+
+    // Consumes an intent, without decoding its value.
+    private static Capture? CaptureOfIntent(scoped ref WireReader record, out ReadOnlySpan<byte> indexedHead)
+    {
+        indexedHead = default;
         if (!HasIntent(record.Rest)) return null;
         record.Number();
         var from = new WireReader(record.Bytes(MaxIntentBytes));
@@ -74,10 +90,13 @@ public static partial class RecordCodec
         if (from.Count(1) == 1)
         {
             SkipDot(ref from);
-            SkipAfterDot(ref from);
+            from.Number();
+            if (ReadKind(ref from, out _) is Plain or Expiring) ReadIndexEntries(ref from, out indexedHead);
         }
 
-        return from is { Remaining: > 0, Failed: false } ? ReadCapture(ref from) : null;
+        var capture = from is { Remaining: > 1, Failed: false } ? ReadCapture(ref from) : null;
+        if (from.Rest is not [1]) indexedHead = default;
+        return capture;
     }
 
     private static void SkipIntent(ref WireReader from)

@@ -58,8 +58,8 @@ public static class IndexRows
             {
                 foreach (var (key, isDeleted) in page)
                 {
-                    // A tombstone has the term of a change log while it has pending changes or a captured intent.
-                    if (isDeleted && range.Field != LogId.Field) continue;
+                    // A tombstone has the terms of its pending changes and of its intent.
+                    if (isDeleted && range.Field is not (LogId.Field or IndexedValue.Field)) continue;
                     var read = store.ReadOutline(partition, key);
                     if (read.Status == StoreReadStatus.Corrupt)
                         throw new StoreFailedException($"{key} is corrupt, so its index terms are unknown.");

@@ -11,6 +11,9 @@ internal readonly record struct LogId(ulong Value, int Shards)
     /// <summary>The protocol level that introduced change logs.</summary>
     public const int Level = 8;
 
+    /// <summary>The protocol level that introduced stubs and spill rows.</summary>
+    public const int SpillLevel = 9;
+
     public const int MaxShards = 64;
 
     /// <summary>
@@ -39,6 +42,9 @@ internal sealed record Capture(LogId Log)
     /// <summary>Whether the write deletes a value because it has expired.</summary>
     public bool IsExpiry { get; init; }
 
+    /// <summary>Whether a clear replaces the changes with a stub, because they are only in a spill row.</summary>
+    public bool LeavesStub { get; init; }
+
     /// <summary>The states through which a combined write has passed before its value. Null means absent.</summary>
     public ImmutableArray<Value?> Steps { get; init; } = [];
 
@@ -48,7 +54,7 @@ internal sealed record Capture(LogId Log)
     public long Bytes => Steps.Sum(static step => (long)(step?.Body.Length ?? 0)) + (Note?.Body.Length ?? 0);
 
     public bool Equals(Capture? other) => other is not null && (Log, IsExpiry) == (other.Log, other.IsExpiry)
-        && Equals(Note, other.Note) && Steps.SequenceEqual(other.Steps);
+        && LeavesStub == other.LeavesStub && Equals(Note, other.Note) && Steps.SequenceEqual(other.Steps);
 
     public override int GetHashCode() => (int)Log.Value;
 }
@@ -66,6 +72,14 @@ internal sealed record CapturedChange(LogId Log, long Version, long Time, Value?
 
     /// <inheritdoc cref="Capture.IsExpiry"/>
     public bool IsExpiry { get; init; }
+
+    /// <summary>The last version of a stub, or 0 for an ordinary change.</summary>
+    public long SpilledThrough { get; init; }
+
+    /// <summary>Whether this stands for the changes in spill rows from <see cref="Version"/> on.</summary>
+    public bool IsStub => SpilledThrough != 0;
+
+    public long LastVersion => IsStub ? SpilledThrough : Version;
 
     /// <summary>Whether the key has changed. Otherwise this only records that a transaction depended on it.</summary>
     public bool HasImages => Old is not null || New is not null;

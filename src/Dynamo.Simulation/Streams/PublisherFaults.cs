@@ -3,12 +3,13 @@ using CallKind = Dynamo.Core.OperationKind;
 
 namespace Dynamo.Simulation;
 
-/// <summary>Kills or pauses publishers between the steps of a page, and delays announcements and clears.</summary>
+/// <summary>Kills or pauses publishers between their steps, stalls logs, and delays announcements and clears.</summary>
 internal sealed class PublisherFaults(Simulator simulator)
 {
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(3);
 
     private readonly Prng _random = new(simulator.Environment.Seed ^ 0x9B11);
+    private long _stalledUntil;
 
     /// <summary>The time by which every pause has ended and every delayed message has arrived.</summary>
     public long LastDelayEnd { get; private set; }
@@ -29,14 +30,26 @@ internal sealed class PublisherFaults(Simulator simulator)
             if (message is ConsistentCall call && (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share / 2))
                 simulator.After(1, () => Strike(simulator.NodeOf(from)));
         };
+        if (_random.Chance(0.4)) Stall();
     }
 
     private static bool Writes(ConsistentCall call, int dots) =>
         call.Operation is { Kind: CallKind.Swap, Value: not null }
         && LogShard.Owns(call.Key) && call.Key.Name.Count((byte)'.') == dots;
 
+    // No page is created for some seconds, so busy keys spill their changes.
+    private void Stall()
+    {
+        if (simulator.Healed) return;
+        var duration = _random.Jitter(6 * Second);
+        _stalledUntil = simulator.Now + duration;
+        LastDelayEnd = Math.Max(LastDelayEnd, _stalledUntil);
+        simulator.After(duration + _random.Jitter(4 * Second), Stall);
+    }
+
     private long DelayOf(Message message, double share) => message switch
     {
+        ConsistentCall call when CreatesPage(call) && simulator.Now < _stalledUntil => _stalledUntil - simulator.Now,
         PublishChanges or ConsistentCall { Operation.Kind: CallKind.Clear } when _random.Chance(2 * share) => Delay(),
         ConsistentCall call when (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share) => Delay(),
         _ => 0,

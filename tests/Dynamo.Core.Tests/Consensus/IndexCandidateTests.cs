@@ -56,6 +56,22 @@ public sealed class IndexCandidateTests
             NamesOf(c, owners[0], partition));
     }
 
+    [Theory]
+    [InlineData(Intent.IndexedLevel, false, "blue")]
+    [InlineData(Intent.IndexedLevel, true, "blue red")]
+    [InlineData(Intent.IndexedLevel - 1, true, "red")]
+    public void An_unapplied_intent_is_a_candidate_once_every_node_can_index_it(int level, bool exists, string terms)
+    {
+        var c = new ConsistentCluster(level: level);
+        if (exists) c.Expect<Stored>(Put(Alice, "red"));
+        c.Cluster.WireAndLoopback =
+            static (_, _, message) => message is not ConsistentCall { Operation.Kind: OperationKind.Apply };
+
+        c.Expect<Committed>(new CommitRequest([new(Alice, ActionKind.Put, Value: Put(Alice, "blue").Value)]));
+
+        Assert.Equal(terms.Split(' '), Candidates(c, c.Node(0)).Select(static place => TextOf(place.Term)));
+    }
+
     private static List<Key> PutMany(ConsistentCluster c)
     {
         List<Key> keys = [.. Enumerable.Range(10, 40).Select(static i => Key.OfSorted(ConsistentCluster.Type, "b", $"k{i}", ""))];

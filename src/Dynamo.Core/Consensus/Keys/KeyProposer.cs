@@ -19,6 +19,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private readonly List<PendingOperation> _queue = [];
     private Phase _phase;
     private Instant _sentAt, _phaseDeadline;
+    private Instant? _defersUntil;
     private VoteCount _votes;
     private Ballot _ballot;
     private Ballot _highestSeen;
@@ -170,6 +171,21 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         return false;
     }
 
+    // A promise without its accept shows another voter's round. If phases are slow, some read or clear arrives during
+    // each of that voter's attempts, and would preempt them all. The wait is bounded, because the voter may have died.
+    private bool TryDefer(ConsistentRow row)
+    {
+        var (promised, phase) = (row.Promised, Node.LastPhaseTime);
+        if (phase <= group.Proposer.SlowPhase / 4 || promised.Epoch != group.Configuration.Epoch
+            || promised == row.Accepted.Next()
+            || promised == Ballot.Of(promised.Epoch, promised.Round, group.VoterIndex)) return false;
+        _defersUntil ??= Instant.Min(Node.Now + (phase * 3), Node.Now + (Node.Settings.RequestTimeout / 8));
+        if (Node.Now >= _defersUntil.Value) return false;
+        ForgetRequest();
+        Enter(Phase.Waiting, group.Proposer.SlowPhase / 8);
+        return true;
+    }
+
     // The writer also runs the round that clears a captured write, which follows that write directly.
     private static bool IsLastProposer(ConsistentRow row, Voter voter) =>
         new Ballot(ConsistentRow.LastWriteOf(row.Record, voter)) is var written
@@ -219,7 +235,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
             return true;
         }
 
-        if (TryRequestBallot(row)) return true;
+        if (TryRequestBallot(row) || TryDefer(row)) return true;
 
         // A proposer on the fast path advances by one round per write, so a retry must leap to overtake it.
         var rounds = 1 << Math.Min(3 * _failures, 12);
@@ -255,6 +271,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         // Each phase has its own request id, so a late response to an earlier one is never counted.
         _votes = Node.Broadcast(group.Configuration, message);
         _sentAt = Node.Now;
+        _defersUntil = null;
         _wasRejected = false;
         _hasOwnVote = false;
         _isLarge = record.EstimatedSize >= StalledRows.LargeRowBytes;
@@ -275,6 +292,8 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         if (!_proposed.Changes.IsEmpty && _queue.Exists(static pending => pending.IsBackground
             || pending.Operation.Kind is not (OperationKind.Read or OperationKind.ReadIfAgreed or OperationKind.Clear)))
             Node.Unpublished.Announce(key, _proposed);
+        if (!_proposed.Changes.IsEmpty && _queue.Exists(static pending => pending.Operation.IsChange))
+            Node.Unpublished.SpillIfStalled(key, _proposed);
         foreach (var pending in _queue)
         {
             // An earlier attempt that is not part of the chosen record can never be chosen.

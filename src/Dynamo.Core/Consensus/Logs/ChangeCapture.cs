@@ -11,13 +11,27 @@ internal static class ChangeCapture
     /// <summary>Returns whether a key has no room for the changes of an operation.</summary>
     public static bool Blocks(this ImmutableArray<CapturedChange> pending, ConsistentOperation operation) =>
         !pending.IsEmpty && (operation.Capture ?? operation.Intent?.Capture) is not null
-        && (pending.Length >= MaxPending || pending.Sum(static change => change.Bytes) >= MaxPendingBytes);
+        && pending.Reaches(MaxPending, MaxPendingBytes);
 
-    /// <summary>Removes the changes that the queued operations report as published.</summary>
+    public static bool IsHalfFull(this ImmutableArray<CapturedChange> pending) =>
+        pending.Reaches(MaxPending / 2, MaxPendingBytes / 2);
+
+    /// <summary>Returns whether a change of a log up to a version is pending, in the record or a spill row.</summary>
+    public static bool HasUpTo(this ImmutableArray<CapturedChange> pending, LogId log, long version) =>
+        pending.Any(change => change.Log == log && change.Version <= version);
+
+    /// <summary>Removes the changes that the queued operations report as published or spilled.</summary>
     public static ImmutableArray<CapturedChange> Clear(
-        this ImmutableArray<CapturedChange> pending, List<PendingOperation> queue) => pending.IsEmpty ? pending
-        : pending.RemoveAll(change => queue.Exists(queued => queued.Operation is { Kind: OperationKind.Clear } clear
-            && clear.Capture!.Log == change.Log && clear.Version >= change.Version));
+        this ImmutableArray<CapturedChange> pending, List<PendingOperation> queue)
+    {
+        for (var i = 0; i < queue.Count && !pending.IsEmpty; i++)
+        {
+            if (queue[i].Operation is { Kind: OperationKind.Clear } clear)
+                pending = pending.Clear(clear.Capture!, clear.Version);
+        }
+
+        return pending;
+    }
 
     /// <summary>Adds the changes of a write. A step that leaves the image as it is has none.</summary>
     public static ImmutableArray<CapturedChange> Add(
@@ -62,11 +76,30 @@ internal static class ChangeCapture
         {
             if (change.Log != log) continue;
             count++;
-            version = change.Version;
-            bytes += change.Bytes;
+            version = change.LastVersion;
+            bytes += change.IsStub ? SpillReader.MaxBytes : change.Bytes;
         }
 
         var isUrgent = count >= MaxPending / 8 || bytes >= MaxPendingBytes / 8;
         return count == 0 ? null : new PublishChanges(key, log, version, (int)bytes, isUrgent);
+    }
+
+    private static bool Reaches(this ImmutableArray<CapturedChange> pending, int count, int bytes) =>
+        pending.Count(static change => !change.IsStub) >= count || pending.Sum(static change => change.Bytes) >= bytes;
+
+    // A log's changes are in the order of their versions, and only the first can be a stub.
+    private static ImmutableArray<CapturedChange> Clear(
+        this ImmutableArray<CapturedChange> pending, Capture capture, long version)
+    {
+        if (!pending.HasUpTo(capture.Log, version)) return pending;
+        var index = pending.TakeWhile(change => change.Log != capture.Log).Count();
+        var first = pending[index];
+        if (first.LastVersion > version)
+            return capture.LeavesStub ? pending : pending.SetItem(index, first with { Version = version + 1 });
+
+        var rest = pending.RemoveAll(change => change.Log == capture.Log && change.Version <= version);
+        return capture.LeavesStub
+            ? rest.Insert(index, new(first.Log, first.Version, first.Time, null, null) { SpilledThrough = version })
+            : rest;
     }
 }

@@ -91,7 +91,7 @@ internal sealed class InFlightLogExtent(CoordinatingNode node, RequestOrigin ori
 
     private void Announce(Key key, Record record, long version, List<(Key, long)> pending, Action done)
     {
-        if (record.Changes.Any(change => change.Log == request.Log && change.Version <= version))
+        if (record.Changes.HasUpTo(request.Log, version))
         {
             var changes = ChangeCapture.Announce(key, record, request.Log)! with { IsUrgent = !IsBackground };
             var shard = LogShard.Of(key, request.Log);

@@ -14,6 +14,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     : InFlightCalls(node, origin, "publish", timeout: null)
 {
     private readonly List<(Announced Key, ImmutableArray<CapturedChange> Changes)> _read = [];
+    private readonly Dictionary<Key, SpillReader> _spilled = [];
     private List<Announced> _keys = [];
     private Dictionary<Key, long> _published = [];
     private LogHead _head = null!;
@@ -84,8 +85,29 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     // A key that cannot be read is left to its voters, which announce it again.
     private void OnRead(Announced key, CallResult read)
     {
-        _reading--;
         var changes = read.Record.Changes.RemoveAll(change => change.Log != Shard.Log);
+        var published = _published.GetValueOrDefault(key.Key);
+        if (changes is not [{ IsStub: true } stub, ..] || stub.LastVersion <= published || _head.IsDeleted
+            || _state > State.Overdue)
+        {
+            OnChanges(key, changes);
+            return;
+        }
+
+        var reader = _spilled[key.Key] = new SpillReader(this, key.Key, stub, published);
+        reader.Start(failure =>
+        {
+            // The stub's last row is deleted only after the whole stub has been cleared, or by an accepted loss.
+            if (failure is null && reader.Changes.IsEmpty) ClearAgain(key, stub.LastVersion);
+            OnChanges(
+                key with { Changes = ChangeCapture.Announce(key.Key, read.Record, Shard.Log)! },
+                reader.MayContinue ? reader.Changes.AddRange(changes[1..]) : reader.Changes);
+        });
+    }
+
+    private void OnChanges(Announced key, ImmutableArray<CapturedChange> changes)
+    {
+        _reading--;
         if (_state > State.Overdue)
         {
             if (!changes.IsEmpty) Requeue(key);
@@ -96,17 +118,8 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         var published = _head.IsDeleted ? key.Changes.Version : _published.GetValueOrDefault(key.Key);
         var unpublished =
             changes.RemoveAll(change => change.Version <= published || change.Version > key.Changes.Version);
-        if (!unpublished.IsEmpty)
-        {
-            _read.Add((key, unpublished));
-        }
-        else if (changes is [var first, ..] && first.Version <= published)
-        {
-            // Accepting a loss can undo a clear.
-            publisher.ForgetClear(key.Key);
-            Clear(key.Key, published, key.From);
-        }
-
+        if (!unpublished.IsEmpty) _read.Add((key, unpublished));
+        else if (changes.HasUpTo(Shard.Log, published)) ClearAgain(key, published);
         AppendIfReady();
     }
 
@@ -141,6 +154,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             var (name, time) = (key.Key.Name.ToArray(), 0L);
             foreach (var change in changes)
             {
+                Invariant.Holds(!change.IsStub, "A page has no stub.");
                 time = Math.Max(time, change.Time);
                 entries.Add((time, new LogEntry(name, change)));
             }
@@ -200,6 +214,13 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         publisher.ForgetClears(_published);
     }
 
+    // Accepting a loss can undo a clear.
+    private void ClearAgain(Announced key, long version)
+    {
+        publisher.ForgetClear(key.Key);
+        Clear(key.Key, version, key.From);
+    }
+
     // The announcer has proposed the key's last round, so it needs no prepare.
     private void Clear(Key key, long version, NodeId announcer)
     {
@@ -209,6 +230,9 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         {
             publisher.OnClearEnded(key, version, isDone: result.Failure is null);
             Node.Publishers.Resume(publisher);
+            if (result.Failure is not null || !_spilled.TryGetValue(key, out var reader)) return;
+            foreach (var row in reader.Rows)
+                if (row.LastVersion <= version) SpillCleanup.Delete(this, row.Key);
         });
     }
 
@@ -229,7 +253,12 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         _state = State.Ended;
         publisher.Current = null;
         foreach (var (key, changes) in _read)
-            if (_published.GetValueOrDefault(key.Key) < changes[^1].Version) publisher.Enqueue(key);
+        {
+            // A stub can take many pages.
+            var last = _spilled.ContainsKey(key.Key) ? key.Changes.Version : changes[^1].Version;
+            if (_published.GetValueOrDefault(key.Key) < last) publisher.Enqueue(key);
+        }
+
         Node.Publishers.Resume(publisher);
     }
 }

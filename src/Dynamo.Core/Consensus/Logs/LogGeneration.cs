@@ -22,10 +22,16 @@ internal static class LogGeneration
     public static StoreChange[] OnAdopted(ConsensusGroup group, GroupConfiguration next, ClusterView view)
     {
         if (!next.IsForced || view.FormatLevel < LogId.Level) return [];
-        var key = LogShard.GenerationKey(group.Id.Type);
-        if (view.Ring.PartitionOf(key) != group.Id.Partition) return [];
         var ballot = Ballot.Of(next.Epoch - 1, int.MaxValue - 1, voter: 0);
-        var value = new Sibling(ConsistentRow.DotOf(ballot.Value), 1, Encode(Of(ballot.Value)));
-        return [group.Rows.Put(key, ConsistentRow.Accept(ballot, ConsistentRow.RecordOf(value)))];
+        List<(Key Key, Value Value)> rows = [(LogShard.GenerationKey(group.Id.Type), Encode(Of(ballot.Value)))];
+
+        // A loss can roll definitions back without listing them, so the stamp gets a gap, which empties the caches.
+        if (group.Id.Type == TableType.Name && group.Id.Partition == GroupOwners.CatalogPartition(view.Ring))
+            rows.Add((CatalogStamp.KeyIn(view.Ring), new CatalogStamp(ballot.Value, []).Encode()));
+        return [.. rows.Where(row => view.Ring.PartitionOf(row.Key) == group.Id.Partition).Select(row =>
+        {
+            var value = new Sibling(ConsistentRow.DotOf(ballot.Value), 1, row.Value);
+            return group.Rows.Put(row.Key, ConsistentRow.Accept(ballot, ConsistentRow.RecordOf(value)));
+        })];
     }
 }

@@ -29,8 +29,7 @@ internal readonly record struct LogShard(string Bucket, LogId Log, int Index)
     /// </summary>
     public NodeId PublisherIn(ClusterView view, Func<NodeId, bool> isAvoided)
     {
-        var head = HeadKey();
-        foreach (var owner in view.Ring.PreferenceList(view.Ring.PartitionOf(head), view.PropertiesOf(Bucket).NVal))
+        foreach (var owner in GroupOwners.Of(view, HeadKey()))
             if (view.IsReachable(owner) && !isAvoided(owner)) return owner;
         return view.Self;
     }

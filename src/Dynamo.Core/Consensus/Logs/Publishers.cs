@@ -5,17 +5,25 @@ namespace Dynamo.Core;
 /// </summary>
 internal sealed class Publishers(CoordinatingNode node)
 {
-    private const int MaxRemembered = 16_384;
+    private const int MaxRemembered = 16_384, MaxSpillsInFlight = 256;
 
     private readonly Dictionary<LogShard, ShardPublisher> _shards = [];
     private readonly Dictionary<(string Bucket, LogId Log), Instant> _drainedAt = [];
     private readonly Queue<Func<RequestOrigin, InFlightCalls?>> _due = [];
+    private readonly Dictionary<(string Type, PartitionId Partition), Key> _spillScopes = [];
+    private readonly Dictionary<Key, SpillRow> _spilling = [];
 
     /// <summary>
     /// Queues a key. Returns the shard's request in flight, whose deadline may have changed, or null.
     /// </summary>
     public InFlightPublish? OnAnnounced(NodeId from, PublishChanges changes)
     {
+        if (changes.Overflow is { } chosen)
+        {
+            Spill(new SpillRow(changes.Key, chosen.Changes.RemoveAll(kept => kept.IsStub || kept.Log != changes.Log)));
+            return null;
+        }
+
         var shard = LogShard.Of(changes.Key, changes.Log);
         if (!_shards.TryGetValue(shard, out var publisher))
         {
@@ -57,9 +65,27 @@ internal sealed class Publishers(CoordinatingNode node)
     /// <summary>Attempts to take the factory of a request that should start now. It may return null.</summary>
     public bool TryTakeDue(out Func<RequestOrigin, InFlightCalls?> create) => _due.TryDequeue(out create!);
 
+    /// <summary>Returns a key with the partition key of the spill rows in a key's group.</summary>
+    public Key SpillScopeOf(Key item)
+    {
+        var ring = node.View!.Ring;
+        var (type, partition) = (TypedBucket.TypeOf(item.Bucket), ring.PartitionOf(item));
+        return _spillScopes.GetValueOrDefault((type, partition))
+            ?? (_spillScopes[(type, partition)] = ring.KeyIn(partition, SortedBucket.ReservedOf(type)));
+    }
+
+    public void OnSpillEnded(Key item) => _spilling.Remove(item);
+
     public void Clear()
     {
         _shards.Clear();
+        _spilling.Clear();
         _due.Clear();
+    }
+
+    private void Spill(SpillRow row)
+    {
+        if (_spilling.Count < MaxSpillsInFlight && _spilling.TryAdd(row.Item, row))
+            _due.Enqueue(origin => new InFlightSpill(node, origin, row));
     }
 }

@@ -14,12 +14,27 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     private readonly Dictionary<LogShard, ShardBacklog> _shards = [];
     private bool _hasReported;
 
+    private SpillCleanup Cleanup => field ??= new SpillCleanup(
+        Node, () => _rows.Values.Select(static entry => entry.SpillPrefix).OfType<string>());
+
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
     public void Announce(Key key, Record chosen)
     {
         if (chosen.Changes.IsEmpty) return;
         foreach (var log in chosen.Changes.Select(static change => change.Log).Distinct())
             Send(ChangeCapture.Announce(key, chosen, log)!);
+    }
+
+    /// <summary>Makes room in a chosen record that is filling up while its log takes nothing.</summary>
+    /// <remarks>A short delay only slows the key's writes, unless enough nodes are down to stall a log.</remarks>
+    public void SpillIfStalled(Key key, Record chosen)
+    {
+        if (Node.View.FormatLevel < LogId.SpillLevel || !chosen.Changes.IsHalfFull()) return;
+        var isStalled = chosen.Changes.Any(static change => change.IsStub)
+            || (_rows.TryGetValue(key, out var entry) && Node.Now - entry.Since >= Node.Settings.ReplicaTimeout * 2)
+            || Node.View.Everybody.Count(member => !Node.IsReachable(member)) > 1;
+        var log = chosen.Changes.First(static change => !change.IsStub).Log;
+        if (isStalled) Node.Send(Node.Self, ChangeCapture.Announce(key, chosen, log)! with { Overflow = chosen });
     }
 
     /// <summary>Returns whether this voter's row is known to have a pending change.</summary>
@@ -33,20 +48,25 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     public void TrackIfNew(ConsensusGroup group, Key key, Record record)
     {
         if (!record.Changes.IsEmpty && !_rows.ContainsKey(key)) Track(group, key, record);
+        else if (SpillRow.Is(key) && record.Siblings is [{ IsTombstone: false }]) Cleanup.Add(key);
     }
 
     /// <summary>Notes a row that was written or removed.</summary>
     public void Track(ConsensusGroup group, Key key, Record record)
     {
-        var oldest = record.Changes.FirstOrDefault();
+        var (oldest, since) = (record.Changes.FirstOrDefault(), Node.Now);
+        var spillPrefix = oldest is { IsStub: true } ? SpillRow.PrefixOf(key, oldest.Log) : null;
         if (_rows.Count > 0 && _rows.TryGetValue(key, out var known))
         {
             if (known.OldestVersion == oldest?.Version)
             {
                 known.Changes = ChangeCapture.Announce(key, record, oldest.Log)!;
+                known.SpillPrefix = spillPrefix;
                 return;
             }
 
+            // The rest of a stub may be as old as the part that was cleared.
+            if (spillPrefix is not null) since = known.Since;
             Remove(known);
             if (Node.Now < known.RetriedAt + Node.Settings.ReplicaTimeout) known.Backlog.OnRetrySucceeded();
             else known.Backlog.OnCleared(known.Since, Node.Now);
@@ -56,8 +76,9 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         var shard = LogShard.Of(key, oldest.Log);
         if (!_shards.TryGetValue(shard, out var backlog)) _shards.Add(shard, backlog = new(shard, Node.Settings));
         backlog.Rows++;
-        _rows.Add(key, new Entry(group, backlog, oldest.Version, record.EstimatedSize, Node.Now)
+        _rows.Add(key, new Entry(group, backlog, oldest.Version, record.EstimatedSize, since)
         {
+            SpillPrefix = spillPrefix,
             Changes = ChangeCapture.Announce(key, record, oldest.Log)!,
             DueAt = Node.Now + (PhaseTimeout(group, record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex))),
         });
@@ -152,6 +173,8 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         public required PublishChanges Changes { get; set; }
 
         public required Instant DueAt { get; set; }
+
+        public string? SpillPrefix { get; set; }
 
         public Instant RetriedAt { get; set; }
 

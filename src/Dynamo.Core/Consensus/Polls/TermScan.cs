@@ -82,9 +82,10 @@ internal sealed class TermScan(ConsensusNode node, ArraySegment<ConsensusGroup?>
         return true;
     }
 
-    private bool HasTerm(Record record, ReadOnlySpan<byte> term) => get.Range.Field == LogId.Field
-        ? !record.IsEmpty && RecordCodec.ExpiryOfTerm(RecordCodec.ToBytes(record), LogId.Field, term) is not null
-        : record.Siblings is [{ Value: { } value }] && IndexRows.Has(value, get.Range.Field, term);
+    private bool HasTerm(Record record, ReadOnlySpan<byte> term) =>
+        get.Range.Field == LogId.Field || record.Intent is not null
+            ? !record.IsEmpty && RecordCodec.ExpiryOfTerm(RecordCodec.ToBytes(record), get.Range.Field, term) > 0
+            : record.Siblings is [{ Value: { } value }] && IndexRows.Has(value, get.Range.Field, term);
 
     // The store removes an index row whose record lacks the term when a full index scan meets it.
     private void RepairOrphan(IndexPlace place, Key key)

@@ -65,13 +65,19 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
             return;
         }
 
-        _token = request.Token ?? Node.Transactions.Rent(Type, Node.View!);
+        _token = request.Token ?? RentSession();
         _recordKey = _token.RecordKey(Type);
         _hash = request.Token is null ? default : HashRequest();
         ScheduleHeartbeat();
         if (Node.Transactions.Take(_recordKey, Now) is { } remembered) OnOpened(remembered);
         else Open();
     }
+
+    // Reading a locked definition needs the record, so a record in another group could make the catalog unavailable.
+    private TransactionToken RentSession() => request.Actions.FirstOrDefault(static action =>
+        action.Kind != ActionKind.Check && action.Key.Bucket == TableType.CatalogBucket) is { } definition
+        ? Node.Transactions.RentBeside(definition.Key, Node.View!.Ring)
+        : Node.Transactions.Rent(Type, Node.View!, Now);
 
     // Heartbeats end at the deadline, so that a coordinator which makes no progress cannot keep its locks.
     private void ScheduleHeartbeat() =>
@@ -86,9 +92,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         var owners = new SortedSet<NodeId>();
         foreach (var key in request.Actions.Select(static action => action.Key).Append(_recordKey))
         {
-            var (partition, n) = (view.Ring.PartitionOf(key), view.PropertiesOf(key.Bucket).NVal);
-            owners.UnionWith(view.Ring.PreferenceList(partition, n));
-            if (view.Other is { } other) owners.UnionWith(other.Ring.PreferenceList(partition, n));
+            owners.UnionWith(GroupOwners.Of(view, key));
+            if (view.Other is { } other) owners.UnionWith(GroupOwners.Of(view, key, other.Ring));
         }
 
         var heartbeat = new TransactionHeartbeat(_recordKey, _attemptId);
@@ -133,6 +138,8 @@ internal sealed class InFlightCommit(CoordinatingNode node, RequestOrigin origin
         var intent = new Intent(Intent.AnyId, attempt.Id, _recordKey, attempt.Base.Version, next)
         {
             Capture = action.Log is { } log ? new Capture(log) : null,
+            IsIndexed = Node.View!.FormatLevel >= Intent.IndexedLevel
+                && next?.Value is { ContentType: IndexedValue.ContentType, Body.Span: [not 0, ..] },
         };
         Call(action.Key, _locks[index] with { Intent = intent }, result =>
         {

@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>Finishes the work of a transaction's coordinator for one row. It has no client.</summary>
+/// <summary>Finishes the work of a transaction's coordinator or a publisher for one row. It has no client.</summary>
 /// <remarks>
 /// Several nodes may do this at once. After a failure, the row's voter requests it again. Each step has its own
 /// timeout, because on slow disks one may never suffice for all of them.
@@ -15,10 +15,11 @@ internal sealed class InFlightRecovery(CoordinatingNode node, RequestOrigin orig
     /// <summary>The key of the row.</summary>
     public Key Row => row.Key;
 
-    // Each branch runs a round on the row's key, which also updates a voter that has merely missed the last one.
+    // Recovering a transaction runs a round on the row's key, which also updates a voter that has missed the last one.
     protected override void Begin()
     {
-        if (row.Intent is not { } intent) CallToCleanUp(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
+        if (SpillRow.Is(row.Key)) SpillCleanup.Check(this, row.Key);
+        else if (row.Intent is not { } intent) CallToCleanUp(row.Key, ConsistentOperation.ReadVersion, FinishIfIdle);
         else if (intent.RecordKey is null) Resolve(intent, IntentState.Obsolete);
         else CallToCleanUp(intent.RecordKey, ConsistentOperation.Read, record => OnRecord(intent, record));
     }

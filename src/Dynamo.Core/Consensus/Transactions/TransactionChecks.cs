@@ -25,6 +25,7 @@ internal static class TransactionChecks
             : SortedBucket.Is(bucket) ? "Sorted buckets"
             : null;
         if (feature is null) return null;
+        if (request is GetRequest { MayWriteTables: true } get && CatalogStamp.Is(get.Key)) return null;
         if (SortedBucket.IsReserved(bucket)) return new BadRequest("The name of the sorted bucket is empty.");
         if (!view.PropertiesOf(bucket).Consistent)
             return new BadRequest($"{feature} need a bucket type that was created with consistent=true, "
@@ -61,6 +62,7 @@ internal static class TransactionChecks
     private static Outcome? RejectCapture(Key key, Value? value, TimeSpan? ttl, Capture capture) =>
         !key.IsSorted || ttl is not null
             ? new BadRequest("Only a sorted key without a time to live can be recorded in a change log.")
+        : capture.LeavesStub ? new BadRequest("A write cannot leave a stub in a change log.")
         : capture.Log.Shards is < 1 or > LogId.MaxShards
             ? new BadRequest($"A change log has 1 to {LogId.MaxShards} shards.")
         : capture.Steps.Length > Capture.MaxSteps || capture.Bytes + (value?.Body.Length ?? 0) > Capture.MaxBytes

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Core;
 
 /// <summary>A coordinator's memory of recent transaction records, and its own sessions for commits without a token.</summary>
@@ -32,15 +34,42 @@ internal sealed class TransactionSessions(NodeSettings settings, ulong entropy)
         return _recent.Remove(key, out var record) || _older.Remove(key, out record) ? record : null;
     }
 
-    /// <summary>Returns the next token of an idle session, or of a new one whose record this node proposes.</summary>
-    public TransactionToken Rent(string type, ClusterView view)
+    /// <summary>Returns the next token of an idle session, or of a new one, whose record is reachable.</summary>
+    public TransactionToken Rent(string type, ClusterView view, Instant now)
     {
-        if (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var next)) return next;
-        for (var attempt = 1; ; attempt++)
+        // Recovery may be finishing a record that is no longer remembered, which would abort the next attempt.
+        Rotate(now);
+        while (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var next))
         {
-            var token = new TransactionToken($"{Random.Next():x16}{Random.Next():x16}", Sequence: 1);
-            var firstOwner = view.Ring.PreferenceList(view.Ring.PartitionOf(token.RecordKey(type)), 1)[0];
-            if (firstOwner == view.Self || attempt == MaxNameAttempts) return token;
+            var key = next.RecordKey(type);
+            if ((_recent.ContainsKey(key) || _older.ContainsKey(key)) && HasMajority(GroupOwners.Of(view, key)))
+                return next;
+        }
+
+        // A commit is fastest if this node proposes its record.
+        TransactionToken? reachable = null;
+        for (var attempt = 0; attempt < MaxNameAttempts; attempt++)
+        {
+            var token = NewToken();
+            var owners = GroupOwners.Of(view, token.RecordKey(type));
+            if (!HasMajority(owners)) continue;
+            if (owners[0] == view.Self) return token;
+            reachable = token;
+        }
+
+        return reachable ?? NewToken();
+
+        bool HasMajority(ImmutableArray<NodeId> owners) => 2 * owners.Count(view.IsReachable) > owners.Length;
+    }
+
+    /// <summary>Returns the first token of a new session whose record is in the same group as a key.</summary>
+    public TransactionToken RentBeside(Key key, Ring ring)
+    {
+        while (true)
+        {
+            var token = NewToken();
+            if (ring.PartitionOf(token.RecordKey(TypedBucket.TypeOf(key.Bucket))) == ring.PartitionOf(key))
+                return token;
         }
     }
 
@@ -50,6 +79,8 @@ internal sealed class TransactionSessions(NodeSettings settings, ulong entropy)
         if (!_idle.TryGetValue(type, out var idle)) _idle.Add(type, idle = []);
         idle.Push(used with { Sequence = used.Sequence + 1 });
     }
+
+    private TransactionToken NewToken() => new($"{Random.Next():x16}{Random.Next():x16}", Sequence: 1);
 
     private void Rotate(Instant now)
     {

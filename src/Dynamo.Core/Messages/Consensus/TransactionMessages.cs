@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>A node-local request that the coordinator finish a transaction whose row has not changed for a while.</summary>
-/// <param name="Key">The locked key, or the key of a transaction record.</param>
+/// <param name="Key">The locked key, or the key of a transaction record or of a leftover spill row.</param>
 /// <param name="Intent">The header of the key's intent, or null for a transaction record.</param>
 /// <param name="Version">The version of the transaction record.</param>
 internal sealed record RecoverRow(Key Key, Intent? Intent, long Version) : Message;

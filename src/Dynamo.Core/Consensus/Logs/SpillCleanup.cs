@@ -1,0 +1,48 @@
+namespace Dynamo.Core;
+
+/// <summary>A voter's queue of the spill rows that a scan has found, and that a publisher may have left.</summary>
+/// <param name="node">The node.</param>
+/// <param name="stubs">Returns the <see cref="SpillRow.PrefixOf"/> of each of this voter's stubs.</param>
+internal sealed class SpillCleanup(ConsensusNode node, Func<IEnumerable<string>> stubs) : ConsensusTask(node)
+{
+    private const int MaxQueued = 65_536, ChecksPerTick = 32;
+
+    private readonly Queue<Key> _rows = [];
+
+    /// <summary>Deletes a row if its key has nothing pending up to its last version.</summary>
+    /// <remarks>It is not enough that no stub covers the row, because that stub may still arrive.</remarks>
+    public static void Check(InFlightCalls request, Key key) =>
+        request.CallToCleanUp(key, ConsistentOperation.Read, read =>
+        {
+            if (SpillRow.Of(read.Record) is not { } row) return;
+            request.CallToCleanUp(row.Item, ConsistentOperation.Read, item =>
+            {
+                if (item.Failure is null && !item.Record.Changes.HasUpTo(row.Log, row.LastVersion))
+                    Delete(request, key);
+            });
+        });
+
+    public static void Delete(InFlightCalls request, Key row) =>
+        request.CallToCleanUp(row, new ConsistentOperation(OperationKind.Swap), static _ => { });
+
+    /// <summary>Queues a row. One that does not fit is found again by the next scan.</summary>
+    public void Add(Key row)
+    {
+        if (_rows.Count < MaxQueued) _rows.Enqueue(row);
+        WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
+    }
+
+    // While a log is stalled, all its rows are needed, and checking them would only add load.
+    public override void OnTimer()
+    {
+        var needed = new SortedSet<string>(stubs(), StringComparer.Ordinal);
+        for (var checks = ChecksPerTick * Node.BackgroundShare(); checks > 0 && _rows.TryDequeue(out var row);)
+        {
+            if (needed.Contains(SpillRow.PrefixIn(row))) continue;
+            checks--;
+            Node.Send(Node.Self, new RecoverRow(row, Intent: null, Version: 0));
+        }
+
+        if (_rows.Count > 0) WakeAfter(Node.Settings.ReplicaTimeout);
+    }
+}
