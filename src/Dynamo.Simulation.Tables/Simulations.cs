@@ -14,7 +14,8 @@ internal static class Simulations
         new(Tables, "DynamoDB tables stay correct under faults, and available during an outage", Trouble.None),
     ];
 
-    public static ImmutableArray<PlantedBug> Bugs { get; } = [.. PlantedBug.All, .. TableMutant.All];
+    public static ImmutableArray<PlantedBug> Bugs { get; } =
+        [.. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =
     [

@@ -37,7 +37,7 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     /// </summary>
     public async Task<TableDefinition> Begin(TableDefinition table, string viewType)
     {
-        var log = TableHistory.NewLog();
+        var log = NewLog();
         var generation = await ReadGeneration(table).ConfigureAwait(false);
         var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
         return table with { History = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]) };
@@ -54,7 +54,7 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
         while (true)
         {
             var read = table;
-            var log = table.History?.Log ?? TableHistory.NewLog();
+            var log = table.History?.Log ?? NewLog();
             var isOutdated = false;
             var access = new TableLog(store, table, log);
             var extent = await (drains ? access.Drain() : access.ReadExtent()).ConfigureAwait(false);
@@ -62,11 +62,44 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
             if (!ReferenceEquals(table, read)) continue;
             table = await catalog.Update(read.Name, current =>
             {
-                isOutdated = current.Id != read.Id || current.History?.Log != read.History?.Log;
+                isOutdated = current.Id != read.Id || current.History?.Log != read.History?.Log
+                    || current.History?.DisablingStream()?.CreatedAt != read.History?.DisablingStream()?.CreatedAt;
                 var started = current with { History = current.History ?? new TableHistory(log, extent.Generation) };
                 return isOutdated ? current : change(started, [.. extent.Ends.Select(static end => end.Page)]);
             }).ConfigureAwait(false);
             if (!isOutdated) return table;
+        }
+    }
+
+    /// <summary>Disables a table's stream. If its log is stalled, the stream is left disabling.</summary>
+    /// <param name="table">The table, as it was just read.</param>
+    /// <param name="change">Another change to make in the same write.</param>
+    public async Task<TableDefinition> DisableStream(
+        TableDefinition table, Func<TableDefinition, TableDefinition> change)
+    {
+        // Earlier releases would never store the ends.
+        if (store.Node.View() is not { FormatLevel: >= LogId.SpillLevel })
+            return await Change(table, drains: true, (current, ends) => End(change(current), ends))
+                .ConfigureAwait(false);
+        table = await catalog.Update(table.Name, current => End(change(current), ends: [])).ConfigureAwait(false);
+        return await TryFinishDisabling(table, requestTimeout / 2).ConfigureAwait(false);
+    }
+
+    /// <summary>Drains the log of a disabling stream and stores its ends, unless the log is still stalled.</summary>
+    public async Task<TableDefinition> TryFinishDisabling(TableDefinition table, TimeSpan timeout)
+    {
+        if (table.History?.DisablingStream() is not { } stream) return table;
+        try
+        {
+            var extent = await new TableLog(store, table) { Timeout = timeout }.Drain().ConfigureAwait(false);
+            return await catalog.TryChange(table, current =>
+                current.History?.DisablingStream()?.CreatedAt == stream.CreatedAt
+                    ? End(current, extent.Ends.Select(static end => end.Page))
+                    : current).ConfigureAwait(false) ?? table;
+        }
+        catch (ApiException)
+        {
+            return table;
         }
     }
 
@@ -127,6 +160,11 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
         if (completed?.History?.Log == history.Log) await log.Store(checkpoint).ConfigureAwait(false);
         return completed;
     }
+
+    private LogId NewLog() => TableHistory.NewLog(store.Node.Ring.Nodes.Length);
+
+    private TableDefinition End(TableDefinition table, IEnumerable<long> ends) =>
+        table with { History = table.History?.WithoutStream(time.GetUtcNow(), ends) };
 }
 
 /// <summary>The bytes that the logs and backups of the tables with one name take on each replica.</summary>

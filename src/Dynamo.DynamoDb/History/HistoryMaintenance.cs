@@ -22,6 +22,7 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
         if (await Catalog.Reread(listed).ConfigureAwait(false) is not { } table) return;
         table = await service.Histories.Renew(table).ConfigureAwait(false);
         var now = await Checkpoint(table).ConfigureAwait(false);
+        table = await service.Histories.TryFinishDisabling(table, SweepStore.Timeout).ConfigureAwait(false);
         var abandoned = await FindAbandonedHolds(table, now).ConfigureAwait(false);
         if (await Catalog.TryChange(table, current => Expire(current, now, abandoned)).ConfigureAwait(false)
             is not { } expired) return;
@@ -72,7 +73,8 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
         Holds = table.Holds.RemoveAll(hold => abandoned.Contains(hold.Id)),
         History = table.History is not { } history ? null : history with
         {
-            Streams = history.Streams.RemoveAll(stream => stream.DisabledAt + service.StreamRetention < now),
+            Streams = history.Streams.RemoveAll(
+                stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now),
             RecoveryDays = table.Archived?.CreatedAt.AddDays(history.RecoveryDays) < now ? 0 : history.RecoveryDays,
         },
     };

@@ -9,7 +9,7 @@ namespace Dynamo.DynamoDb;
 /// <param name="Generation">The <see cref="LogExtent.Generation"/> in which the log was started.</param>
 internal sealed record TableHistory(LogId Log, long Generation)
 {
-    private const int Shards = 4;
+    private const int MinShards = 4;
 
     /// <summary>The streams that are still readable, oldest first. Only the last can be enabled.</summary>
     public ImmutableArray<StreamDefinition> Streams { get; init; } = [];
@@ -28,7 +28,13 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>The logs of earlier generations, which have yet to be deleted.</summary>
     public ImmutableArray<LogId> ObsoleteLogs { get; init; } = [];
 
-    public static LogId NewLog() => new(TableRuntime.NextUInt64(), Shards);
+    /// <summary>Returns a new log for a cluster of the given size. One node publishes each shard.</summary>
+    public static LogId NewLog(int nodes) =>
+        new(TableRuntime.NextUInt64(), Math.Clamp(nodes / 2, MinShards, LogId.MaxShards));
+
+    /// <summary>Returns the stream that is disabled but has no ends, because its log was stalled, or null.</summary>
+    public StreamDefinition? DisablingStream() =>
+        Streams is [.., { DisabledAt: not null, Ends.IsEmpty: true } last] ? last : null;
 
     public StreamDefinition? EnabledStream() => Streams is [.., { DisabledAt: null } last] ? last : null;
 
@@ -42,10 +48,10 @@ internal sealed record TableHistory(LogId Log, long Generation)
         return this with { Streams = Streams.Add(stream) };
     }
 
-    /// <summary>Returns the history with its enabled stream, if any, ending at the given ends of the shards.</summary>
-    public TableHistory WithoutStream(DateTimeOffset now, IEnumerable<long> ends) => EnabledStream() is not { } stream
-        ? this
-        : this with
+    /// <summary>Returns the history with its open stream, if any, ending at the given ends of the shards.</summary>
+    /// <remarks>If there are no ends, the stream is left disabling.</remarks>
+    public TableHistory WithoutStream(DateTimeOffset now, IEnumerable<long> ends) =>
+        Streams is not [.., { Ends.IsEmpty: true } stream] ? this : this with
         {
             Streams = Streams.SetItem(Streams.Length - 1, stream with { DisabledAt = now, Ends = [.. ends] }),
         };
@@ -53,11 +59,12 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>Returns a history with the same settings, but an empty log and a new stream.</summary>
     public TableHistory Restart(long generation, DateTimeOffset now)
     {
-        var next = new TableHistory(NewLog(), generation) { RecoveryDays = RecoveryDays, Epoch = Epoch + 1 };
+        var log = Log with { Value = TableRuntime.NextUInt64() };
+        var next = new TableHistory(log, generation) { RecoveryDays = RecoveryDays, Epoch = Epoch + 1 };
         return EnabledStream() is not { } stream ? next : next.WithStream(
             stream.ViewType,
             now > stream.CreatedAt.AddSeconds(1) ? now : stream.CreatedAt.AddSeconds(1),
-            new long[Shards]);
+            new long[log.Shards]);
     }
 }
 
@@ -69,7 +76,7 @@ internal sealed record StreamDefinition(string ViewType, DateTimeOffset CreatedA
 {
     public DateTimeOffset? DisabledAt { get; init; }
 
-    /// <summary>The number after each shard's last page, or none while the stream is enabled.</summary>
+    /// <summary>The number after each shard's last page, or none while the stream is enabled or disabling.</summary>
     public ImmutableArray<long> Ends { get; init; } = [];
 
     public string Label() => CreatedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff", CultureInfo.InvariantCulture);

@@ -38,6 +38,7 @@ internal static class StreamOperations
         var stream = await TableStream.Find(call.Catalog, name).ConfigureAwait(false);
         var generation = await call.Service.Histories.ReadGeneration(stream.Table).ConfigureAwait(false);
         await CheckGeneration(call, stream, generation).ConfigureAwait(false);
+        await FinishDisabling(call, stream).ConfigureAwait(false);
 
         // Shards never split, so none has children.
         var shards = Enumerable.Range(0, filter is null ? stream.Log.Shards : 0)
@@ -118,6 +119,7 @@ internal static class StreamOperations
         var isEnded = at.Page >= stream.EndOf(at.Shard);
         List<StreamRecord> records = [];
         if (!isEnded) (records, at) = await ReadRecords(call, stream, at, limit).ConfigureAwait(false);
+        if (records.Count == 0) await FinishDisabling(call, stream).ConfigureAwait(false);
         call.Response.WriteObjects("Records", records, record => record.Write(call.Response));
         if (!isEnded) call.Response.WriteString("NextShardIterator", at.Format(stream.Arn));
     }
@@ -188,6 +190,11 @@ internal static class StreamOperations
         throw ApiException.ResourceNotFound(
             $"Requested resource not found: Stream: {stream.Arn} was replaced after a restore or a loss of data");
     }
+
+    // The sweep does this too, but may take minutes. The caller's next request sees the result.
+    private static Task FinishDisabling(ApiCall call, TableStream stream) => stream.IsDisabling
+        ? call.Service.Histories.TryFinishDisabling(stream.Table, call.Remaining / 4)
+        : Task.CompletedTask;
 
     private static TableLog LogOf(ApiCall call, TableStream stream) =>
         new(new SweepStore(call.Node), stream.Table) { Timeout = call.Remaining };

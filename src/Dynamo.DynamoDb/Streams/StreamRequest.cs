@@ -19,15 +19,15 @@ internal sealed record StreamRequest(bool IsEnabled, string? ViewType)
     public string? EnabledViewType() => !IsEnabled ? null : ViewType ?? throw ApiException.InvalidParameter(
         "If stream is being enabled then stream view type is required");
 
-    /// <summary>Returns a table with its stream enabled or disabled at the given ends of its log.</summary>
-    public TableDefinition ApplyTo(TableDefinition table, DateTimeOffset now, long[] ends)
+    /// <summary>Returns a table with a stream that starts at the given ends of its log, after any earlier one.</summary>
+    public TableDefinition Enable(TableDefinition table, DateTimeOffset now, long[] ends)
     {
         var history = table.History!;
-        if (EnabledViewType() is not { } viewType) return table with { History = history.WithoutStream(now, ends) };
+        var viewType = EnabledViewType()!;
         if (history.EnabledStream() is not null)
             throw ApiException.Validation($"Table already has an enabled stream: TableName: {table.Name}");
         return history.Streams.Length < MaxStreams
-            ? table with { History = history.WithStream(viewType, now, ends) }
+            ? table with { History = history.WithoutStream(now, ends).WithStream(viewType, now, ends) }
             : throw ApiException.LimitExceeded(
                 $"The table has {MaxStreams} streams that are still readable. Wait until the oldest has expired.");
     }

@@ -13,8 +13,12 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
 
     public LogId Log => Table.History!.Log;
 
-    public string Status =>
-        Definition.DisabledAt is not null ? "DISABLED" : Table.History!.CompleteAt is null ? "ENABLING" : "ENABLED";
+    public bool IsDisabling => Definition is { DisabledAt: not null, Ends.IsEmpty: true };
+
+    public string Status => IsDisabling ? "DISABLING"
+        : Definition.DisabledAt is not null ? "DISABLED"
+        : Table.History!.CompleteAt is null ? "ENABLING"
+        : "ENABLED";
 
     /// <summary>Returns the streams of some definitions.</summary>
     public static IEnumerable<TableStream> Of(IEnumerable<TableDefinition> tables) => tables.SelectMany(

@@ -22,24 +22,27 @@ internal sealed partial class Catalog
     private readonly INodePort _node;
     private readonly TimeProvider _clock;
     private readonly CatalogCache _cache;
+    private readonly CatalogRenewal _renewal;
 
     public Catalog(INodePort node, TimeProvider clock)
     {
         _node = node;
         _clock = clock;
-        _cache = new CatalogCache(clock, Read, name => node.TableMailbox()?.StampOf(name) ?? 0);
+        _cache = new CatalogCache(clock, ReadForCache, InvalidationsOf);
+        _renewal = new CatalogRenewal(clock, ReadStamp, Preload, InvalidationsOf);
     }
 
     private bool HasType => _node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true };
 
     /// <summary>Returns a table's cached definition; throws if it does not exist or is being deleted.</summary>
     public async ValueTask<TableDefinition> Get(string name) =>
-        await _cache.Get(name).ConfigureAwait(false) ?? throw ApiException.ResourceNotFound();
+        await TryGet(name).ConfigureAwait(false) ?? throw ApiException.ResourceNotFound();
 
     /// <summary>
     /// Works like <see cref="Get(string)"/>, but returns null instead of throwing if there is no such table.
     /// </summary>
-    public ValueTask<TableDefinition?> TryGet(string name) => _cache.Get(name);
+    public ValueTask<TableDefinition?> TryGet(string name) =>
+        _renewal.Get(name) is { } renewed ? new(renewed) : _cache.Get(name);
 
     /// <summary>Returns a table and one of its indexes; throws unless the index can be read.</summary>
     public async ValueTask<(TableDefinition Table, IndexDefinition Index)> Get(string name, string indexName)
@@ -70,6 +73,7 @@ internal sealed partial class Catalog
     public async Task<IReadOnlyList<TableDefinition>> List(string? after = null, int limit = int.MaxValue)
     {
         _cache.RemoveExpired();
+        _renewal.RemoveExpired();
         var range = after is null ? SortRange.All : SortRange.All.After(Encoding.UTF8.GetBytes(after));
         var rows = await ReadRange(TableType.CatalogKey(""), range, limit).ConfigureAwait(false);
         return [.. rows.Select(row => Decode(row.Found).Table)];
@@ -93,7 +97,7 @@ internal sealed partial class Catalog
             if (existing is not null) await FinishDeletion(existing).ConfigureAwait(false);
         }
 
-        _cache.Remove(table.Name);
+        Forget(table.Name);
         return true;
     }
 
@@ -146,7 +150,7 @@ internal sealed partial class Catalog
             var value = TableCodec.Encode(changed);
             if (!value.Equals(entry.Found.Siblings[0].Value)
                 && !await TryWrite(key, entry.Found, value).ConfigureAwait(false)) continue;
-            _cache.Remove(changed.Name);
+            Forget(changed.Name);
             return changed;
         }
 

@@ -44,13 +44,14 @@ internal static class TableOperations
             return request.ApplyTo(current);
         }
 
-        var table = request.Stream is { } stream
-            && await call.Catalog.Describe(request.TableName).ConfigureAwait(false) is var read
-            && (stream.IsEnabled || read.History?.EnabledStream() is not null)
-                ? await call.Service.Histories.Change(
-                    read, drains: true, (current, ends) => stream.ApplyTo(Apply(current), request.Now, ends))
-                        .ConfigureAwait(false)
-                : await call.Catalog.Update(request.TableName, Apply).ConfigureAwait(false);
+        var read = request.Stream is null ? null : await call.Catalog.Describe(request.TableName).ConfigureAwait(false);
+        var table = await (request.Stream switch
+        {
+            { IsEnabled: true } stream => call.Service.Histories.Change(
+                read!, drains: true, (current, ends) => stream.Enable(Apply(current), request.Now, ends)),
+            _ when read?.History?.EnabledStream() is not null => call.Service.Histories.DisableStream(read, Apply),
+            _ => call.Catalog.Update(request.TableName, Apply),
+        }).ConfigureAwait(false);
         if (request.ChangesIndexes || request.Stream is not null)
         {
             call.Sweeper.Wake();

@@ -1,7 +1,7 @@
 namespace Dynamo.Simulation.Tables;
 
 /// <summary>Checks items, indexes, streams and restores, knowing only what clients sent and received.</summary>
-internal sealed class TableChecker(TableJournal table, List<Finding> expected)
+internal sealed class TableChecker(TableJournal table)
 {
     public const string Definitions = "calls use the current table";
     public const string Items = "items are strictly serializable";
@@ -19,7 +19,7 @@ internal sealed class TableChecker(TableJournal table, List<Finding> expected)
     {
         foreach (var table in journal.Tables)
         {
-            var checker = new TableChecker(table, journal.Expected);
+            var checker = new TableChecker(table);
             Report(Definitions, checker.CheckInherited(journal));
             Report(Items, checker.CheckReads());
             Report(Indexes, table.Queries.SelectMany(checker.CheckQuery));
@@ -66,15 +66,8 @@ internal sealed class TableChecker(TableJournal table, List<Finding> expected)
         foreach (var key in _order.Keys.Except(keys))
         {
             var writes = _order.Candidates(key, read.Began, read.Ended).Select(value => _order.AuthorOf(key, value));
-            if (!writes.All(IsIndexed)) continue;
-            var message = $"{key} is {group}, but is missing from the index query {read}.";
-            if (writes.Any(write => MayBeUnapplied(write!.Call))) expected.Add(new(KnownLimits.Intent, message));
-            else yield return message;
+            if (writes.All(IsIndexed)) yield return $"{key} is {group}, but is missing from the index query {read}.";
         }
-
-        // Only a transaction that a fault has held up responds before its intents are applied.
-        bool MayBeUnapplied(MapOperation call) => call.Accesses.Length > 1
-            && (call.Outcome != RegisterOutcome.Ok || call.Ended > read.Began || call.Ended - call.Began > Second);
 
         // A write that times out may take effect behind the backfill, and is then indexed only by the next pass.
         bool IsIndexed(KeyWrite? write) => write is not null && ItemNames.GroupOf(write.Value) == group

@@ -38,10 +38,11 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
             await cluster.Delay(cluster.Random.Jitter(fault.Duration / Calls));
         }
 
-        // An item can hold only so many changes that its log has not taken.
+        // These are more changes than the item's own record can hold.
         if (!hasStream || AreAllAvailable || ItemNames.Hot.FirstOrDefault(IsAvailable) is not { } item) return;
         for (var i = 0; i < StalledWrites; i++)
-            if (!await Check("PutItem", _table.Put(item, journal.NextId()), true, KnownLimits.StalledLog)) return;
+            if (!await Check("PutItem", _table.Put(item, journal.NextId()), hasGroups: true)) return;
+        await Check("UpdateTable", _table.SetStream(isOn: false), hasGroups: true);
     }
 
     private Task<bool> Probe(string item, long value)
@@ -65,8 +66,7 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
     {
         List<string> items =
             [.. Enumerable.Range(0, 2 + cluster.Random.Below(9)).Select(i => $"t{i}-{value}").Where(IsAvailable)];
-        var limit = AreAllAvailable ? null : KnownLimits.TransactionRecord;
-        return Check("TransactWriteItems", _table.PutAll(items, value), items.Count > 0, limit);
+        return Check("TransactWriteItems", _table.PutAll(items, value), items.Count > 0);
     }
 
     // Sends a call if it has to succeed, and returns whether it did.
