@@ -124,6 +124,7 @@ internal static class CommandLine
         root.Subcommands.Add(WaitCommand.Create(session));
         root.Subcommands.Add(ClusterCommand.Create(session));
         root.Subcommands.Add(LinkCommand.Create(session));
+        root.Subcommands.Add(new ReplicaCommand(session).Create());
         root.Subcommands.Add(RingCommand.Create(session));
         root.Subcommands.Add(PreflistCommand.Create(session));
         root.Subcommands.Add(KeysCommand.Create(session));

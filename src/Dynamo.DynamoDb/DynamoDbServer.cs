@@ -14,11 +14,14 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
 
     private DynamoDbServer(DynamoDbService service, HttpOptions options, Secrets secrets, HttpServer? server)
     {
+        Service = service;
         _server = server;
         _dispatcher = new ApiDispatcher(service, options, secrets);
         _secrets = secrets;
         _sweep = new(() => service.Sweeper.Run(_stopping.Token));
     }
+
+    public DynamoDbService Service { get; }
 
     /// <summary>The endpoint for local clients, such as <c>http://127.0.0.1:8000</c>; "" without a port.</summary>
     public string Url => _server?.Url ?? "";
@@ -27,17 +30,27 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     /// <param name="node">The node to serve.</param>
     /// <param name="http">The node's HTTP settings.</param>
     /// <param name="settings">The node's request timeout and stream retention.</param>
-    public static DynamoDbServer WithoutPort(INodePort node, HttpOptions http, NodeSettings settings) => new(
-        ServiceOf(node, http, settings), http, new Secrets(node, new HttpOptions(), "The console"), server: null);
+    /// <param name="region">The cluster's region and its peers, or null for the default.</param>
+    public static DynamoDbServer WithoutPort(
+        INodePort node, HttpOptions http, NodeSettings settings, Region? region = null)
+    {
+        var secrets = new Secrets(node, new HttpOptions(), "The console");
+        var api = new DynamoDbServer(ServiceOf(node, http, settings, region), http, secrets, server: null);
+
+        // Any node can be the one that replicates a global table.
+        if (region is { Peers.IsEmpty: false }) api.StartSweep();
+        return api;
+    }
 
     /// <summary>Starts the server. The node is not disposed with it.</summary>
     /// <param name="node">The node to serve.</param>
     /// <param name="http">The node's HTTP settings, with the DynamoDB port.</param>
     /// <param name="keys">The access keys. Without any, every request is accepted.</param>
     /// <param name="settings">The node's request timeout and stream retention.</param>
+    /// <param name="region">The cluster's region and its peers, or null for the default.</param>
     /// <exception cref="HttpStartException">The options are invalid or the port cannot be bound.</exception>
     public static async Task<DynamoDbServer> StartAsync(
-        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, NodeSettings settings)
+        INodePort node, HttpOptions http, IReadOnlyList<AccessKey> keys, NodeSettings settings, Region? region = null)
     {
         if ((http.Validate()?.Message ?? Validate(keys, http.RequiresToken)) is { } error)
             throw new HttpStartException(error);
@@ -50,7 +63,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         var address = await DynamoHttp.Resolve(options).ConfigureAwait(false);
         var secrets = new Secrets(node, options, "The DynamoDB port");
         var server = new HttpServer(address, options, secrets);
-        var started = new DynamoDbServer(ServiceOf(node, options, settings), options, secrets, server);
+        var started = new DynamoDbServer(ServiceOf(node, options, settings, region), options, secrets, server);
         try
         {
             await server.StartAsync(started._dispatcher, CancellationToken.None).ConfigureAwait(false);
@@ -91,6 +104,9 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         return _dispatcher.Serve(http, grant);
     }
 
+    /// <inheritdoc/>
+    public Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition) => ImportedWrite.For(Service, definition);
+
     /// <summary>Stops the sweep, rejects new requests and waits for in-flight ones. Call it before disposing.</summary>
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => Task.WhenAll(_dispatcher.Drain(limit), _stopping.CancelAsync());
@@ -106,8 +122,8 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         _secrets.Dispose();
     }
 
-    private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings) =>
-        new(node, http.Time, http.Log, settings.RequestTimeout)
+    private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings, Region? region) =>
+        new(node, http.Time, http.Log, settings.RequestTimeout, region)
         {
             StreamRetention = settings.StreamRetention,
             Admission = new TableAdmission(node, http.Time, settings, http.MaxConcurrentRequests),

@@ -17,7 +17,7 @@ namespace Dynamo.Embedded;
 /// </code>
 /// </example>
 /// <remarks>This class is thread-safe.</remarks>
-public sealed class EmbeddedCluster : IAsyncDisposable
+public sealed partial class EmbeddedCluster : IAsyncDisposable
 {
     private const int MaxNodes = 64;
     private readonly EmbeddedOptions _options;
@@ -39,6 +39,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private EmbeddedCluster(EmbeddedOptions options, Founding founding)
     {
         _options = options;
+        Region = new(options.Region);
         Founding = founding;
     }
 
@@ -78,6 +79,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     public static async Task<EmbeddedCluster> StartAsync(EmbeddedOptions options)
     {
         if (options is { RiakPort: not null, HttpPort: null }) throw new EmbeddedStartException("RiakPort requires HttpPort to be set.");
+        if (!Platform.PeerRegion.IsName(options.Region))
+            throw new EmbeddedStartException($"Region must have {Platform.PeerRegion.NameRule}.");
         var cluster = Create(options);
         try
         {
@@ -124,7 +127,7 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     /// <summary>Drops all messages from one node to another. The opposite direction keeps working.</summary>
     public void Cut(string from, string to) => _network.Cut([(this[from].Name, this[to].Name)]);
 
-    /// <summary>Interrupts cross-cluster replication in both directions until <see cref="Heal"/>.</summary>
+    /// <summary>Interrupts links and global tables in both directions until <see cref="Heal"/>.</summary>
     public void CutLink() => _network.IsRemoteClusterUnreachable = true;
 
     /// <summary>Removes all network faults. Nodes that were killed stay down.</summary>
@@ -233,9 +236,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
     private async Task Serve(EmbeddedMember member, bool isDynamoDbOptional)
     {
         if (_options.HttpPort is not null && member.Url.Length == 0)
-            await member.Serve(NextPort(ref _nextPort), NextRiakPort(), _options).ConfigureAwait(false);
+            await member.Serve(NextPort(ref _nextPort), NextRiakPort(), _options, Region).ConfigureAwait(false);
         if (_options.DynamoDbPort is not null && member.DynamoDbUrl.Length == 0)
-            await member.ServeDynamoDb(NextPort(ref _nextDynamoDbPort), _options, isDynamoDbOptional)
+            await member.ServeDynamoDb(NextPort(ref _nextDynamoDbPort), _options, Region, isDynamoDbOptional)
                 .ConfigureAwait(false);
     }
 

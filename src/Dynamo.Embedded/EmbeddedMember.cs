@@ -44,6 +44,9 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
     /// <summary>The endpoint of the node's DynamoDB API; empty if it serves none.</summary>
     public string DynamoDbUrl => _dynamoDb?.Url ?? "";
 
+    /// <summary>The node's table layer; null if it has none.</summary>
+    internal DynamoDbService? Tables => _dynamoDb?.Service;
+
     /// <summary>The node's low-level API, for arbitrary requests, listings and status.</summary>
     public INodePort Port => _port;
 
@@ -195,22 +198,22 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         }
     }
 
-    internal async Task Serve(int port, int? riakPort, EmbeddedOptions options)
+    internal async Task Serve(int port, int? riakPort, EmbeddedOptions options, Region region)
     {
         var httpOptions = HttpOptionsOf(port, options);
-        _dynamoDb ??= DynamoDbServer.WithoutPort(_port, httpOptions, options.Settings);
+        _dynamoDb ??= DynamoDbServer.WithoutPort(_port, httpOptions, options.Settings, region);
         _port.TableApi = _dynamoDb;
         _http = await DynamoHttp.StartAsync(_port, httpOptions).ConfigureAwait(false);
         if (riakPort is { } at) _riak = await DynamoRiak.StartAsync(_port, httpOptions with { Port = at }).ConfigureAwait(false);
     }
 
-    internal async Task ServeDynamoDb(int port, EmbeddedOptions options, bool isOptional)
+    internal async Task ServeDynamoDb(int port, EmbeddedOptions options, Region region, bool isOptional)
     {
         try
         {
             var withoutPort = _dynamoDb;
             _port.TableApi = _dynamoDb = await DynamoDbServer.StartAsync(
-                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings)
+                _port, HttpOptionsOf(port, options), options.DynamoDbAccessKeys, options.Settings, region)
                 .ConfigureAwait(false);
             if (withoutPort is not null) await withoutPort.DisposeAsync().ConfigureAwait(false);
         }

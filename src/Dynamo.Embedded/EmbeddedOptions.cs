@@ -52,6 +52,9 @@ public sealed record EmbeddedOptions
     /// <remarks>At least one is required if both <see cref="HttpToken"/> and <see cref="DynamoDbPort"/> are set.</remarks>
     public IReadOnlyList<AccessKey> DynamoDbAccessKeys { get; init; } = [];
 
+    /// <summary>The cluster's region, for <see cref="EmbeddedCluster.ConnectRegion"/>; us-east-1 by default.</summary>
+    public string Region { get; init; } = TableDefinition.DefaultRegion;
+
     /// <summary>Whether an initial node starts without the DynamoDB API if its port is taken.</summary>
     internal bool IsDynamoDbOptional { get; init; }
 

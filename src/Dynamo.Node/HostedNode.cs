@@ -37,6 +37,7 @@ public sealed class HostedNode : IAsyncDisposable
     private DynamoHttp? _http;
     private DynamoRiak? _riak;
     private DynamoDbServer? _dynamoDb;
+    private readonly List<HttpPeer> _peers = [];
     private int _disposed;
 
     private HostedNode(NodeConfig config, Action<NodeEvent>? log)
@@ -121,6 +122,7 @@ public sealed class HostedNode : IAsyncDisposable
         await Task.WhenAny(Ended).ConfigureAwait(false);
         // Stop the listeners first so that no requests arrive, and the store last, after its writers.
         if (_dynamoDb is not null) await _dynamoDb.DisposeAsync().ConfigureAwait(false);
+        foreach (var peer in _peers) peer.Dispose();
         if (_riak is not null) await _riak.DisposeAsync().ConfigureAwait(false);
         if (_http is not null) await _http.DisposeAsync().ConfigureAwait(false);
         _backupJob?.Dispose();
@@ -161,11 +163,18 @@ public sealed class HostedNode : IAsyncDisposable
             Actors.Say(new NodeEvent(EventLevel.Warning, EventNames.TokenFileWarning, "dynamo.http", message, ("node", Self), ("file", file)));
         _http = await DynamoHttp.StartAsync(port, options).ConfigureAwait(false);
         if (_config.RiakPort is { } riak) _riak = await DynamoRiak.StartAsync(port, options with { Port = riak }).ConfigureAwait(false);
+        var region = new Region(_config.Region.Name);
+        foreach (var peer in _config.Region.Peers)
+        {
+            _peers.Add(new HttpPeer(peer, options.Time));
+            region.Peers[peer.Name] = _peers[^1].Call;
+        }
+
         port.TableApi = _dynamoDb = _config.DynamoDbPort is { } dynamoDb
             ? await DynamoDbServer.StartAsync(
                 port, options with { Port = dynamoDb }, [.. _config.DynamoDbAccessKeys.Select(AccessKeyOf)],
-                _config.Node.Settings).ConfigureAwait(false)
-            : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings);
+                _config.Node.Settings, region).ConfigureAwait(false)
+            : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings, region);
         ConnectActorsToHttp();
         Ended = Supervise(port);
     }

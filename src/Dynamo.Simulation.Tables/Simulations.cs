@@ -8,14 +8,18 @@ internal static class Simulations
     /// <summary>The name of the profile that runs the table layer.</summary>
     public const string Tables = "tables";
 
+    /// <summary>The name of the profile that runs a global table in three clusters.</summary>
+    public const string Regions = "regions";
+
     public static ImmutableArray<FaultProfile> Profiles { get; } =
     [
         .. FaultProfile.All,
         new(Tables, "DynamoDB tables stay correct under faults, and available during an outage", Trouble.None),
+        new(Regions, "the replicas of a global table converge, and no deleted item returns", Trouble.None),
     ];
 
     public static ImmutableArray<PlantedBug> Bugs { get; } =
-        [.. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All];
+        [.. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All, .. RegionHooks.Bugs];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =
     [
@@ -35,15 +39,20 @@ internal static class Simulations
     public static SimulationEnvironment Generate(
         ulong seed, FaultProfile profile, int? nodes = null, int? operations = null) => profile.Name == Tables
         ? TableEnvironment.Generate(seed, profile, nodes, operations)
+        : profile.Name == Regions ? TableEnvironment.Generate(seed, profile, nodes ?? 3, operations) with { Newcomers = 1 }
         : SimulationEnvironment.Draw(seed, profile, nodes, operations);
 
     /// <inheritdoc cref="SimulationRun.CarryOut"/>
     public static SimulationReport Run(
         SimulationEnvironment environment, string? mutant = null, TextWriter? story = null)
     {
-        if (environment.Profile.Name != Tables) return SimulationRun.CarryOut(environment, mutant, story);
+        if (environment.Profile.Name is not (Tables or Regions))
+            return SimulationRun.CarryOut(environment, mutant, story);
         var bug = mutant is null ? null
             : FindBug(mutant) ?? throw new ArgumentException($"There is no mutant {mutant}.", nameof(mutant));
-        return TableRun.Run(environment, bug?.Make(new Prng(environment.Seed ^ 0xB06)), story);
+        var planted = bug?.Make(new Prng(environment.Seed ^ 0xB06));
+        return environment.Profile.Name == Tables
+            ? TableRun.Run(environment, planted, story)
+            : RegionRun.Run(environment, planted, story);
     }
 }

@@ -128,6 +128,8 @@ internal sealed partial class Simulator
         while (true)
         {
             var cluster = Linked is { } linked && linked._events.Next < _events.Next ? linked : this;
+            foreach (var region in _regions)
+                if (region._events.Next < cluster._events.Next) cluster = region;
             if (!cluster._events.TryTake(end, out var scheduled, out var at)) break;
             SetTime(at);
             Events++;

@@ -97,6 +97,9 @@ internal sealed record TableSummary(
 
     /// <summary>Whether the table has a stream that has not ended.</summary>
     public bool HasStream { get; init; }
+
+    /// <summary>The state of a global table, or null if the table has no replica in another region.</summary>
+    public ReplicationSummary? Replication { get; init; }
 }
 
 /// <summary>A secondary index of a <see cref="TableSummary"/>.</summary>

@@ -22,6 +22,7 @@ public class DeterminismTests
     [Theory]
     [InlineData("swarm", 11)]
     [InlineData(Simulations.Tables, 1)]
+    [InlineData(Simulations.Regions, 1)]
     public void Another_process_gives_the_same_hash(string profile, ulong seed)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true };

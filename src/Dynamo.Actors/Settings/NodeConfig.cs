@@ -43,6 +43,9 @@ public sealed record NodeConfig
     /// <summary>The access keys of the DynamoDB API. A node that requires a token must have at least one.</summary>
     public ImmutableArray<AccessKeySetting> DynamoDbAccessKeys { get; init; } = [];
 
+    /// <summary>The cluster's region, and the peers of its global tables.</summary>
+    internal RegionSetting Region { get; init; } = RegionSetting.Default;
+
     /// <summary>Whether the HTTP port requires a token.</summary>
     internal bool HasToken => HttpToken is not null || HttpTokenFile.Length > 0 || HttpTokens.Length > 0;
 
@@ -195,6 +198,7 @@ public sealed record NodeConfig
         if (riakPort is not null && riakRequiresTls && !reader.Switch("dynamo.http.tls.enabled"))
             errors.Add("dynamo.riak.require-tls is on, but dynamo.http.tls is not enabled; enable it or turn require-tls off.");
         var requiresToken = token is not null || tokenFile.Length > 0 || tokens.Count > 0;
+        var region = RegionSetting.Read(reader, errors);
         var (dynamoDbPort, accessKeys) = AccessKeySetting.Read(reader, requiresToken, errors);
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
@@ -232,6 +236,7 @@ public sealed record NodeConfig
             HttpUrl = httpUrl,
             RiakPort = (int?)riakPort,
             RiakRequiresTls = riakRequiresTls,
+            Region = region,
             DynamoDbPort = dynamoDbPort,
             DynamoDbAccessKeys = [.. accessKeys],
             TokenFileWarnings = [.. reader.TokenFileWarnings],

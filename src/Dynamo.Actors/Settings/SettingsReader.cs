@@ -142,6 +142,9 @@ internal sealed class SettingsReader(Config config, List<string> errors)
         return [.. entries.SelectMany(entry => entry.Values is [HoconLiteral text] and not [HoconNull] ? ParseList(key, text.Value.Trim()) : [entry])];
     }
 
+    /// <summary>Returns the names in a section.</summary>
+    public IEnumerable<string> KeysOf(string key) => config.GetValue(key)?.GetObject()?.Items.Keys.ToArray() ?? [];
+
     /// <summary>Returns whether <see cref="CheckKeys(string, Config)"/> rejected a section that contains the key.</summary>
     public bool IsInInvalidSection(string key) =>
         _invalidSections.Exists(section => key.StartsWith(section, StringComparison.Ordinal));
@@ -198,6 +201,7 @@ internal sealed class SettingsReader(Config config, List<string> errors)
             return;
         }
 
+        if (path == RegionSetting.PeersKey) return;
         var names = known.GetObject().Items;
         foreach (var (name, value) in actual.GetObject().Items)
         {

@@ -19,6 +19,7 @@ internal static class LinkWaitCommand
 
         DynamoDB tables, consistent bucket types and buckets with replicate=false are not replicated, and the command
         lists them. If there are tables or consistent types, it fails unless you pass --allow-unreplicated.
+        It then also waits for the replicas of global tables, like 'dynamo replica wait', and names their regions.
 
         Examples:
           dynamo link wait
@@ -51,6 +52,7 @@ internal static class LinkWaitCommand
             var seconds = parse.GetValue(timeout);
             if (seconds is < 1 or > MaxTimeoutSeconds)
                 throw new CommandFailure(ExitCode.Usage, $"--timeout must be 1 to {MaxTimeoutSeconds}, not {seconds}.");
+            var clock = Stopwatch.StartNew();
             using var local = new LinkedClusterClient(node, session.Access(parse));
             var cluster = await local.Query(cancel);
             var link = cluster.Link ?? throw new CommandFailure(
@@ -62,8 +64,12 @@ internal static class LinkWaitCommand
             // The nodes that store the catalog may have returned during the wait.
             if (unreplicated.Error is not null && pending.Count == 0)
                 unreplicated = await local.ReadUnreplicated(cancel);
-            var isVerified = pending.Count == 0 && !IsBlocked();
             var terminal = session.Terminal;
+            var left = TimeSpan.FromSeconds(seconds) - clock.Elapsed;
+            var global = IsBlocked() ? [] : await new ReplicaClient(node).Wait(unreplicated.GlobalTables, left, cancel);
+            pending.AddRange(global.SelectMany(static table =>
+                table.Pending.Select(reason => new PendingNode($"table {table.Table}", reason))));
+            var isVerified = pending.Count == 0 && !IsBlocked();
             if (session.WantsJson(parse))
             {
                 terminal.Json(new
@@ -81,13 +87,15 @@ internal static class LinkWaitCommand
                 terminal.Text.WriteLine(
                     $"{link.Name} has every write that {cluster.Name} acknowledged before this check{end}");
                 foreach (var line in unreplicated.Lines()) terminal.Text.WriteLine(line);
+                ReplicaCommand.Print(terminal, global);
             }
             else if (pending.Count == 0)
             {
                 unreplicated.Print(terminal.Error, cluster.Name);
                 terminal.Error.WriteLine(
                     $"Not verified: a link replicates no tables or consistent types. Move those that {link.Name} needs "
-                    + "with 'dynamo copy', then repeat this command with --allow-unreplicated.");
+                    + "with 'dynamo copy', or give tables a replica there, then repeat this command with "
+                    + "--allow-unreplicated.");
             }
             else
             {

@@ -106,7 +106,8 @@ internal static class SimulateCommand
         var wanted = parse.GetValue(Profile) ?? bug?.Profile ?? "swarm";
         var profile = Simulations.FindProfile(wanted)
             ?? throw UsageError($"There is no profile {wanted}; --help lists them.");
-        if (bug?.Profile == Simulations.Tables && profile.Name != bug.Profile)
+        if (bug is not null && profile.Name != bug.Profile
+            && (bug.Profile is Simulations.Tables or Simulations.Regions || profile.Name == Simulations.Regions))
             throw UsageError($"The mutant {bug.Name} needs the profile {bug.Profile}.");
         if (parse.GetValue(Nodes) is < 3 or > 1000) throw UsageError("There must be 3 to 1000 nodes.");
         if (parse.GetValue(Ops) is < 1) throw UsageError("There must be at least one operation.");

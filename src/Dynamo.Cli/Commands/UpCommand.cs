@@ -22,8 +22,12 @@ internal static class UpCommand
         Each node is a separate process (--node-program) that logs to node.log in its directory and uses its HTTP port
         + 10000 for Akka.Remote. With --embedded, or if the node program is not installed, all nodes run in this process.
 
+        --regions adds regions of one node each for global tables: eu-west-1 beside us-east-1, and so on. The ports of
+        each are 200 higher than those of the previous one. With --json, each region prints one document.
+
         Examples:
           dynamo up
+          dynamo up --regions 2
           dynamo up --nodes 5 --data /tmp/five --embedded
           dynamo up --data /tmp/five
         """;
@@ -67,6 +71,7 @@ internal static class UpCommand
             DefaultValueFactory = _ => 256,
             HelpName = "Q",
         };
+        var regions = new Option<int?>("--regions") { Description = "The number of regions, 1 to 5.", HelpName = "N" };
         var embedded = new Option<bool>("--embedded") { Description = "Run all nodes inside this process." };
         var program = new Option<FileInfo?>("--node-program")
         {
@@ -75,7 +80,7 @@ internal static class UpCommand
         };
         var command = new DocumentedCommand("up", Summary, Details, contactsNodes: false)
         {
-            nodes, http, dynamoDb, data, embedded, engine, partitions, program,
+            nodes, http, dynamoDb, data, embedded, engine, partitions, regions, program,
         };
         command.SetAction(async (parse, _) =>
         {
@@ -95,12 +100,32 @@ internal static class UpCommand
             var explicitOptions = given.Where(option => parse.GetResult(option) is { Implicit: false }).Select(static option => option.Name).ToHashSet();
             options = UpDataDirectory.Complete(options, explicitOptions, embedded: nodeProgram is null);
             Check(options);
-            return await Run(options, nodeProgram, output);
+            output.Regions = parse.GetValue(regions) ?? (nodeProgram is null ? 1 : UpRegions.CountIn(options.Data));
+            if (output.Regions > 1 && nodeProgram is null)
+                throw new CommandFailure(ExitCode.Usage, "--regions needs node processes, so omit --embedded.");
+            var planned = UpRegions.Plan(options, output.Regions, region =>
+            {
+                Check(region);
+                return UpDataDirectory.Complete(region, new HashSet<string>(), embedded: false);
+            });
+            return await Run(planned.ConvertAll(region => Prepare(region, nodeProgram, output)), nodeProgram, output);
         });
         return command;
     }
 
-    private static async Task<int> Run(UpOptions options, string? program, UpOutput output)
+    // A region that cannot start stops the others. One that is killed later does not, so that a failover can be tried.
+    private static async Task<int> Run(List<UpOptions> regions, string? program, UpOutput output)
+    {
+        using var signal = new StopSignal();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(signal.Token);
+        var running = regions.ConvertAll(region => Run(region, program, output, stop.Token));
+        await Task.WhenAny(running);
+        if (!output.IsReady) await stop.CancelAsync();
+        return (await Task.WhenAll(running)).Max();
+    }
+
+    // Checks the ports, and returns the options without the APIs that cannot be served.
+    private static UpOptions Prepare(UpOptions options, string? program, UpOutput output)
     {
         List<int> ports = [.. options.IndexesToStart.Select(options.HttpPort)];
         if (program is not null) ports.AddRange(options.IndexesToStart.Select(options.RemotePort));
@@ -128,14 +153,18 @@ internal static class UpCommand
             options = options with { WithoutDynamoDb = [.. options.IndexesToStart] };
         }
 
-        using var stop = new StopSignal();
+        return options;
+    }
+
+    private static async Task<int> Run(UpOptions options, string? program, UpOutput output, CancellationToken stop)
+    {
         UpDataDirectory.Save(options);
         output.Progress($"Starting {string.Join(", ", options.IndexesToStart.Select(index => options.Names[index]))}.");
         foreach (var name in options.Existing?.Elsewhere ?? [])
             output.Progress($"{name} is a member, but its data directory is elsewhere. Start it separately.");
-        if (program is null) return await EmbeddedUp.Run(options, output, stop.Token);
+        if (program is null) return await EmbeddedUp.Run(options, output, stop);
         await using var cluster = new AkkaUp(program, options, output);
-        return await cluster.Run(stop.Token);
+        return await cluster.Run(stop);
     }
 
     private static void Check(UpOptions options)

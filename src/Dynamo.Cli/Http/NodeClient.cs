@@ -215,6 +215,15 @@ internal sealed class NodeClient : IDisposable
         return response;
     }
 
+    /// <summary>Sends a call in the DynamoDB protocol, and returns the response without checking its status.</summary>
+    public async Task<HttpResponseMessage> CallTables(string target, JsonObject body, CancellationToken cancel)
+    {
+        using var request = Request(HttpMethod.Post, "/admin/dynamodb");
+        request.Headers.Add("X-Amz-Target", target);
+        request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/x-amz-json-1.0");
+        return await Send(request, cancel);
+    }
+
     /// <summary>Posts a binary body that writes to a consistent bucket, and checks that it succeeded.</summary>
     public async Task PostConsistent(string path, string contentType, byte[] body, CancellationToken cancel)
     {

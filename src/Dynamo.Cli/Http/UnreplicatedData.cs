@@ -12,6 +12,9 @@ namespace Dynamo.Cli.Http;
 internal sealed record UnreplicatedData(
     string[] Tables, string[] DeletedTables, string[] ConsistentTypes, string[] Excluded, string? Error)
 {
+    /// <summary>Those of the tables that have replicas, which need not be in the linked cluster.</summary>
+    public string[] GlobalTables { get; init; } = [];
+
     /// <summary>Queries a node of the cluster.</summary>
     /// <exception cref="CommandFailure">The node does not list its bucket types.</exception>
     public static async Task<UnreplicatedData> Read(
@@ -26,7 +29,10 @@ internal sealed record UnreplicatedData(
             var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
             return new(
                 Names(listing?["tables"]?.AsArray()), Names(listing?["deleted_tables"]?.AsArray()), consistent,
-                excluded, null);
+                excluded, null)
+            {
+                GlobalTables = Names(listing?["tables"]?.AsArray().Where(static t => t!["replication"] is not null)),
+            };
         }
         catch (CommandFailure failure)
         {
@@ -41,7 +47,8 @@ internal sealed record UnreplicatedData(
     public IEnumerable<string> Lines()
     {
         if (Error is not null) yield return $"  any tables, which cannot be listed: {Error}";
-        foreach (var name in Tables) yield return $"  table {name}";
+        foreach (var name in Tables)
+            yield return $"  table {name}{(GlobalTables.Contains(name) ? " (global; see 'dynamo replica')" : "")}";
         foreach (var name in DeletedTables) yield return $"  backups and history of the deleted table {name}";
         foreach (var name in ConsistentTypes) yield return $"  consistent type {name}";
         foreach (var name in Excluded) yield return $"  {name} (replicate=false)";

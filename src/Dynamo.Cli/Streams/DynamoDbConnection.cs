@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Net;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -20,8 +18,6 @@ namespace Dynamo.Cli.Streams;
 internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal terminal, string? region = null)
     : IDisposable
 {
-    private const string Algorithm = "AWS4-HMAC-SHA256";
-
     private readonly HttpClient _http = new(new SocketsHttpHandler
     {
         AllowAutoRedirect = false,
@@ -42,10 +38,8 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
     public async Task<JsonElement> Call(string target, JsonObject parameters, CancellationToken cancel)
     {
         var body = Encoding.UTF8.GetBytes(parameters.ToJsonString());
-        using var request = new HttpRequestMessage(HttpMethod.Post, Address);
-        request.Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/x-amz-json-1.0") } };
-        request.Headers.Add("X-Amz-Target", target);
-        Sign(request, target, body);
+        using var request = SignedRequest.Create(new Uri(Address), target, body);
+        Sign(request, body);
         try
         {
             using var response = await _http.SendAsync(request, cancel);
@@ -74,8 +68,6 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
         }
     }
 
-    private static string Hash(byte[] bytes) => Convert.ToHexStringLower(SHA256.HashData(bytes));
-
     private JsonElement Read(HttpStatusCode status, byte[] body)
     {
         var json = TryParse(body);
@@ -94,36 +86,13 @@ internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal te
         string? Member(string name) => json is { } error ? JsonInput.Member(error, name)?.ToString() : null;
     }
 
-    // AWS Signature Version 4. A node accepts any region.
-    private void Sign(HttpRequestMessage request, string target, byte[] body)
+    // A node accepts any region.
+    private void Sign(HttpRequestMessage request, byte[] body)
     {
         if (terminal.Variable("AWS_ACCESS_KEY_ID") is not { } id
             || terminal.Variable("AWS_SECRET_ACCESS_KEY") is not { } secret) return;
-        var time = DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        var scope = $"{time[..8]}/{region ?? TableDefinition.Region}/dynamodb/aws4_request";
-        var headers = new SortedDictionary<string, string>(StringComparer.Ordinal)
-        {
-            ["host"] = url.Authority,
-            ["x-amz-date"] = time,
-            ["x-amz-target"] = target,
-        };
         if (region is not null && terminal.Variable("AWS_SESSION_TOKEN") is { } session)
-        {
-            headers["x-amz-security-token"] = session;
             request.Headers.TryAddWithoutValidation("X-Amz-Security-Token", session);
-        }
-
-        var names = string.Join(';', headers.Keys);
-        var lines = string.Concat(headers.Select(static header => $"{header.Key}:{header.Value}\n"));
-        var canonical = $"POST\n/\n\n{lines}\n{names}\n{Hash(body)}";
-        var text = $"{Algorithm}\n{time}\n{scope}\n{Hash(Encoding.UTF8.GetBytes(canonical))}";
-        var signature = scope.Split('/').Append(text).Aggregate(
-            Encoding.UTF8.GetBytes($"AWS4{secret}"),
-            static (key, part) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(part)));
-        request.Headers.Add("X-Amz-Date", time);
-        request.Headers.TryAddWithoutValidation(
-            "Authorization",
-            $"{Algorithm} Credential={Uri.EscapeDataString(id)}/{scope}, SignedHeaders={names}, "
-            + $"Signature={Convert.ToHexStringLower(signature)}");
+        request.Sign(body, id, secret, region ?? TableDefinition.DefaultRegion, DateTimeOffset.UtcNow);
     }
 }

@@ -55,7 +55,8 @@ internal static class ExportWriter
             DiskSync.Directory(data);
 
             PrivateFiles.WriteAllBytes(
-                Path.Combine(directory, ExportDirectory.DefinitionName), TableCodec.Encode(table).Body.ToArray());
+                Path.Combine(directory, ExportDirectory.DefinitionName),
+                TableCodec.Encode(table with { Replicas = null }).Body.ToArray());
             WriteManifest(directory, ExportDirectory.FilesName, files);
             WriteManifest(directory, ExportDirectory.SummaryName, [Summary(table, started, count, bytes)]);
         }

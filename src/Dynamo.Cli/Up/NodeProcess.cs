@@ -143,6 +143,7 @@ internal sealed record NodeLaunch(string Program, UpOptions Options, int Index)
         .. Setting("dynamo.http.port", $"{Options.HttpPort(Index)}"),
         .. Options.RiakPort(Index) is { } riak ? Setting("dynamo.riak.port", $"{riak}") : [],
         .. Options.DynamoDbPort(Index) is { } dynamoDb ? Setting("dynamo.dynamodb.port", $"{dynamoDb}") : [],
+        .. Options.RegionSettings.SelectMany(static setting => Setting(setting.Key, setting.Value)),
         .. Setting("dynamo.storage.folder", Options.Folder(Index)),
         .. Setting("dynamo.storage.engine", Options.Engine),
         .. Setting("dynamo.cluster.partitions", $"{Options.Partitions}"),

@@ -83,6 +83,12 @@ internal sealed record UpOptions
     /// <summary>The value of <c>--dynamodb</c>, a port or "off"; null if it was not specified.</summary>
     public string? DynamoDb { get; init; }
 
+    /// <summary>The cluster's region if several are started, otherwise null.</summary>
+    public string? Region { get; init; }
+
+    /// <summary>The settings that name the region and its peers.</summary>
+    public IReadOnlyList<(string Key, string Value)> RegionSettings { get; init; } = [];
+
     /// <summary>The indexes of the nodes that cannot serve the DynamoDB API.</summary>
     public ImmutableHashSet<int> WithoutDynamoDb { get; init; } = [];
 
@@ -176,6 +182,13 @@ internal static class UpDataDirectory
 internal sealed class UpOutput(Terminal terminal, bool json)
 {
     private readonly Lock _lock = new();
+    private int _readyRegions;
+
+    /// <summary>The number of regions that must be ready before the "ready:" line is printed.</summary>
+    public int Regions { get; set; } = 1;
+
+    /// <summary>Whether every region has been reported as ready.</summary>
+    public bool IsReady => Volatile.Read(ref _readyRegions) == Regions;
 
     /// <summary>Prints an informational message.</summary>
     public void Print(string message)
@@ -205,11 +218,13 @@ internal sealed class UpOutput(Terminal terminal, bool json)
         var nodes = running.Select(static node => new { node.Name, Url = $"{node.Url}".TrimEnd('/'), Pid = node.Process }).ToList();
         lock (_lock)
         {
+            _readyRegions++;
             if (json)
             {
                 terminal.Json(new
                 {
-                    Ready = true,
+                    Ready = IsReady,
+                    options.Region,
                     Runtime = runtime,
                     options.Engine,
                     options.Data,
@@ -219,11 +234,13 @@ internal sealed class UpOutput(Terminal terminal, bool json)
                 return;
             }
 
+            if (options.Region is { } region) terminal.Text.WriteLine($"Region {region}, data in {options.Data}");
             foreach (var node in nodes) terminal.Text.WriteLine($"{node.Name,-8} {node.Url}");
             if (dynamoDb.Count > 0) terminal.Text.WriteLine($"DynamoDB endpoints: {string.Join(' ', dynamoDb)}");
             var count = nodes.Count == 1 ? "1 node" : $"{nodes.Count} nodes";
             var where = options.InMemory ? "memory" : options.Data;
-            terminal.Text.WriteLine($"ready: {count} ({runtime}), data in {where}; Ctrl-C stops.");
+            if (Regions == 1) terminal.Text.WriteLine($"ready: {count} ({runtime}), data in {where}; Ctrl-C stops.");
+            else if (IsReady) terminal.Text.WriteLine($"ready: {Regions} regions ({runtime}); Ctrl-C stops.");
         }
     }
 }

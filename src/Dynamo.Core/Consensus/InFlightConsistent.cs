@@ -73,9 +73,17 @@ internal sealed class InFlightConsistent : InFlightCalls
         if (Result is null) Write();
     }
 
-    private void OnRead(CallResult read) => Result = read.Failure ?? Expiry.AsRequested(
-        Node.OutcomeOf(_key, read.Record, _get!.Options.IncludeRecord), _get.Options,
-        Node.View!.PropertiesOf(_key.Bucket));
+    private void OnRead(CallResult read)
+    {
+        var (record, options) = (read.Record, _get!.Options);
+        if (read.Failure is not null) Result = read.Failure;
+        else if (_get.NamesTombstone && record.IsEmpty) this.ReadCommitted(_key, ConsistentOperation.ReadVersion, OnRead);
+        else if (_get.NamesTombstone && record.Siblings is [{ IsTombstone: true } tombstone])
+            Result = new NotFound(Node.ContextOf(_key, tombstone.Dot), null) { Record = record.VersionsOnly() };
+        else
+            Result = Expiry.AsRequested(
+                Node.OutcomeOf(_key, record, options.IncludeRecord), options, Node.View!.PropertiesOf(_key.Bucket));
+    }
 
     private void Write() => Call(_key, _operation, OnWritten);
 

@@ -21,12 +21,7 @@ internal sealed class ItemBatches(
         foreach (var (source, value) in items)
         {
             Invariant.Holds(Key.TryIn(table.Bucket, source.Name, out var key), "A key is valid in every table.");
-            var item = StoredItem.TryDecode(value);
-
-            // A corrupt item is copied as it is, without terms.
-            var stored = item is not null ? StoredItem.Encode(table, item)
-                : value is not null ? IndexedValue.Create([], IndexedValue.PayloadOf(value).Span)
-                : null;
+            var stored = StoredItem.WithoutStamp(value) is { } image ? StoredItem.WithTerms(table, image) : null;
             batchBytes += stored?.Body.Length ?? 0;
             if (batches is [] or [.., { Count: MaxItems }] || batchBytes > MaxBytes)
             {

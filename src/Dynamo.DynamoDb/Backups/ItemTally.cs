@@ -57,7 +57,7 @@ internal sealed class ItemTally
         Span<byte> length = stackalloc byte[sizeof(int)];
         foreach (var (key, found) in page.Items)
         {
-            var value = found.Siblings[0].Value!;
+            if (StoredItem.WithoutStamp(found.Siblings[0].Value) is not { } value) continue;
             BinaryPrimitives.WriteInt32BigEndian(length, key.Name.Length);
             hash.AppendData(length);
             hash.AppendData(key.Name);

@@ -25,6 +25,7 @@ internal sealed class RestoreRequest
         var inherited = source.Indexes.Where(index => (index.IsLocal ? _local : _global) is null);
         var table = new TableDefinition(_name, TableRuntime.NewId(), source.PartitionKey, source.SortKey)
         {
+            Region = source.Region,
             Settings = settings,
             LastIndexId = source.LastIndexId,
             Indexes = [.. inherited.Select(index => index with

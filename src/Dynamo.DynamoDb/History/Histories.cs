@@ -35,12 +35,13 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     /// <summary>
     /// Returns a table that has not been created yet with a history, which is complete from the start.
     /// </summary>
-    public async Task<TableDefinition> Begin(TableDefinition table, string viewType)
+    public async Task<TableDefinition> Begin(TableDefinition table, string? viewType)
     {
         var log = NewLog();
         var generation = await ReadGeneration(table).ConfigureAwait(false);
         var history = new TableHistory(log, generation) { CompleteAt = DateTimeOffset.UnixEpoch };
-        return table with { History = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]) };
+        if (viewType is not null) history = history.WithStream(viewType, table.CreatedAt, new long[log.Shards]);
+        return table with { History = history };
     }
 
     /// <summary>Changes a table's definition, which first gets a history unless it has one.</summary>

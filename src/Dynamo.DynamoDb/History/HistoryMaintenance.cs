@@ -85,7 +85,8 @@ internal sealed class HistoryMaintenance(DynamoDbService service, SweepStore sto
         var forStreams = history.Streams.IsEmpty ? TimeSpan.Zero : service.StreamRetention;
         var forRecovery = history.RecoveryDays == 0 ? TimeSpan.Zero : TimeSpan.FromDays(history.RecoveryDays) + Margin;
         var log = new TableLog(store, table);
-        var oldest = await log.CheckpointsUntil(now - (forStreams > forRecovery ? forStreams : forRecovery))
+        var forPeers = await ReplicaStatus.RetentionOf(store, table, now).ConfigureAwait(false);
+        var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers }.Max())
             .FirstOrDefaultAsync(cancel).ConfigureAwait(false);
         if (oldest is null) return;
         var extent = await log.ReadExtent().ConfigureAwait(false);

@@ -20,8 +20,8 @@ internal sealed partial record TableDefinition
     /// <summary>The instruction with which every write of an item must be sent, or null.</summary>
     public Capture? Capture => IsCapturing ? new Capture(History!.Log) : null;
 
-    public bool IsCapturing =>
-        History is { } history && (history.RecoveryDays > 0 || !Holds.IsEmpty || history.EnabledStream() is not null);
+    public bool IsCapturing => History is { } history
+        && (Replicas is not null || history.RecoveryDays > 0 || !Holds.IsEmpty || history.EnabledStream() is not null);
 
     /// <summary>Whether the operations on items accept the table.</summary>
     public bool IsServing => !IsDeleting && Filling is null;
@@ -47,7 +47,7 @@ internal sealed partial record TableDefinition
 
     /// <summary>Returns the definition without its log, streams, recovery and jobs, for a copy elsewhere.</summary>
     public TableDefinition WithoutHistory() =>
-        this with { History = null, Archived = null, Filling = null, Holds = [] };
+        this with { History = null, Archived = null, Filling = null, Holds = [], Replicas = null };
 
     /// <summary>Returns the definition with another id, and so with another bucket.</summary>
     public TableDefinition WithId(string id) => this with { Id = id };
@@ -57,5 +57,5 @@ internal sealed partial record TableDefinition
     /// </summary>
     public TableDefinition Following(TableDefinition previous) => IsCapturing && !previous.IsCapturing
         ? this with { History = History! with { Epoch = History.Epoch + 1, CompleteAt = null } }
-        : this;
+        : WithReplicasFollowing(previous);
 }

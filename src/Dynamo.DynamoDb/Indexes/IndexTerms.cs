@@ -8,6 +8,7 @@ namespace Dynamo.DynamoDb;
 /// <code>
 ///   secondary index:  index id (4 bytes) | hash of the partition key (4 bytes) | key attributes, delimited | 00
 ///   time to live:     index id (4 bytes) | seconds since the Unix epoch (8 bytes)
+///   marker:           0 (4 bytes) | time of its stamp (8 bytes)
 /// </code>
 /// A table never reuses an id, so a new index sees no term of a deleted one. The hash makes a segment of a Scan a range
 /// of terms. The last byte keeps a term from being equal to the exclusive upper bound of a key condition.
@@ -66,6 +67,12 @@ internal static class IndexTerms
     /// <summary>Returns the range of the terms of items that expire between two times, both inclusive.</summary>
     public static IndexRange RangeOf(TableDefinition table, TimeToLiveDefinition ttl, long from, long to) =>
         new(table.Bucket, IndexedValue.Field, ExpiryTerm(ttl, from), ExpiryTerm(ttl, to));
+
+    /// <summary>Returns the term of a deleted item's marker in a global table.</summary>
+    public static byte[] MarkerTerm(long time) => TimeTerm(0, time);
+
+    public static IndexRange RangeOfMarkers(TableDefinition table) =>
+        new(table.Bucket, IndexedValue.Field, MarkerTerm(0), MarkerTerm(long.MaxValue));
 
     /// <summary>Returns an item's expiry time in seconds since the Unix epoch, or null if it has none.</summary>
     public static long? ExpiryOf(TimeToLiveDefinition ttl, Item item) =>
@@ -154,11 +161,13 @@ internal static class IndexTerms
         return prefix;
     }
 
-    private static byte[] ExpiryTerm(TimeToLiveDefinition ttl, long seconds)
+    private static byte[] ExpiryTerm(TimeToLiveDefinition ttl, long seconds) => TimeTerm(ttl.IndexId, seconds);
+
+    private static byte[] TimeTerm(int id, long time)
     {
         var term = new byte[IdBytes + sizeof(long)];
-        BinaryPrimitives.WriteInt32BigEndian(term, ttl.IndexId);
-        BinaryPrimitives.WriteInt64BigEndian(term.AsSpan(IdBytes), seconds);
+        BinaryPrimitives.WriteInt32BigEndian(term, id);
+        BinaryPrimitives.WriteInt64BigEndian(term.AsSpan(IdBytes), time);
         return term;
     }
 }

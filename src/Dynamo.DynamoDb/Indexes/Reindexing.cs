@@ -44,8 +44,9 @@ internal static class Reindexing
     // Returns the value with the right terms, or null if it has them.
     private static Value? Reindexed(TableDefinition table, Value value)
     {
+        if (StoredItem.Decode(value) is not { } item) return null;
         var stored = IndexedValue.TermsOf(value);
-        var terms = IndexTerms.Of(table, StoredItem.Decode(value));
+        var terms = IndexTerms.Of(table, item);
 
         // This node's definition may be outdated, so it must not remove the terms of an index that it does not know.
         var newer = stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId);

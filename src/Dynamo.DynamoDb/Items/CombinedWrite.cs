@@ -15,7 +15,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     private readonly List<PendingWrite> _writes = [first];
 
     // The result of the previous turn, which saves the first attempt a read, and the result of this one.
-    private StoredItem? _assumed = queue.LastStored(first.Write.Key), _stored;
+    private ItemRow? _assumed = queue.LastStored(first.Write.Key), _stored;
+    private bool _isExact = first.Write.Table.NeedsExactWrites;
 
     private enum Attempt
     {
@@ -55,15 +56,20 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         return true;
     }
 
-    // Returns the changes to write.
-    private static List<ItemChange> Evaluate(List<PendingWrite> writes, TableDefinition table, Item? item, bool isBlind)
+    // Returns the changes to write. A delete of an absent item must still beat an earlier put in another region.
+    private static List<ItemChange> Evaluate(List<PendingWrite> writes, TableDefinition table, ItemRow? old)
     {
+        // A blind write can replace a corrupt item.
+        var isBlind = !writes.Exists(static write => write.NeedsRead);
+        var (item, stamp) = (isBlind ? null : old!.Item, old?.Stamp);
         List<ItemChange> changes = [];
         foreach (var write in writes)
         {
             write.Evaluate(table, item);
-            if (write.Change is not { } change || (!isBlind && change is { Old: null, New: null })) continue;
-            changes.Add(change);
+            var isMarker = table.Replicas is not null && write.Write.Parameters.Kind == WriteKind.Delete;
+            if (write.Change is not { } change || (!isBlind && !isMarker && change is { Old: null, New: null })) continue;
+            stamp = table.NextStamp(stamp, write.Call.Time);
+            changes.Add(stamp is null ? change : change with { Stamp = stamp });
             item = change.New;
         }
 
@@ -75,7 +81,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         table.Capture is not { } capture ? null
         : capture with
         {
-            Steps = [.. changes[..^1].Select(static step => step.New is null ? null : StoredItem.ImageOf(step.New))],
+            Steps = [.. changes[..^1].Select(static step => step.Image())],
         };
 
     // Writes that run out of time are reported and removed from the list.
@@ -104,12 +110,19 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
     private async Task<Attempt> TryApply(List<PendingWrite> writes)
     {
         var call = writes.MinBy(static write => write.Call.Remaining)!.Call;
-        var isBlind = !writes.Exists(static write => write.NeedsRead);
+        var isBlind = !_isExact && !writes.Exists(static write => write.NeedsRead);
         var assumed = isBlind ? null : _assumed;
         (_assumed, _stored) = (null, null);
-        var old = isBlind ? null : assumed ?? await call.Items.Read(_key, call.Remaining).ConfigureAwait(false);
+        var old = isBlind ? null
+            : assumed ?? await call.Items.ReadRow(_key, call.Remaining, _isExact).ConfigureAwait(false);
         var table = await call.Catalog.Get(first.Write.Table.Name).ConfigureAwait(false);
-        var changes = Evaluate(writes, table, old?.Item, isBlind);
+        if (table.NeedsExactWrites && !_isExact)
+        {
+            _isExact = true;
+            return Attempt.Retry;
+        }
+
+        var changes = Evaluate(writes, table, old);
 
         // Only the compare-and-set shows that an assumed item was current.
         if (changes is not [.., var change]) return assumed is null ? Attempt.Ended : Attempt.Retry;
@@ -128,7 +141,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         switch (await call.Node.Execute(request).ConfigureAwait(false))
         {
             case Stored stored:
-                _stored = change.New is null ? null : new StoredItem(Item.FromBytes(change.New.Bytes), stored.Context);
+                _stored = request.Value is null ? null : new ItemRow(request.Value, stored.Context);
+                await ItemStore.ConfirmReplica(call, table).ConfigureAwait(false);
                 await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);
                 return Attempt.Ended;
             case ConditionFailed:

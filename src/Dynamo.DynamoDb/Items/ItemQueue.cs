@@ -49,7 +49,7 @@ internal sealed class ItemQueue(TimeProvider time)
     }
 
     /// <summary>Returns the item that the previous turn has stored, or null. The caller must have the turn.</summary>
-    public StoredItem? LastStored(Key key)
+    public ItemRow? LastStored(Key key)
     {
         lock (_lock) return _busy[key]?.LastStored;
     }
@@ -58,7 +58,7 @@ internal sealed class ItemQueue(TimeProvider time)
     public void Leave(Key key) => Leave(key, stored: null);
 
     /// <summary>Passes an item's turn on, together with the item that it has stored, or null.</summary>
-    public void Leave(Key key, StoredItem? stored)
+    public void Leave(Key key, ItemRow? stored)
     {
         lock (_lock)
         {
@@ -99,7 +99,7 @@ internal sealed class ItemQueue(TimeProvider time)
 
         public int Turns { get; set; }
 
-        public StoredItem? LastStored { get; set; }
+        public ItemRow? LastStored { get; set; }
 
         public long TurnBeganAt { get; set; }
     }

@@ -16,6 +16,29 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(
         await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false));
 
+    /// <summary>Reads an item's key for a write; see <see cref="TableDefinition.NeedsExactWrites"/>.</summary>
+    public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(await node
+        .Execute(new GetRequest(key, new GetOptions { Timeout = timeout }) { NamesTombstone = isExact })
+        .ConfigureAwait(false));
+
+    /// <summary>Throws if a write has taken effect in a replica that may no longer pass it on.</summary>
+    public static async ValueTask ConfirmReplica(ApiCall call, TableDefinition used)
+    {
+        if (used.Replicas is null) return;
+        string? reason;
+        try
+        {
+            var current = await call.Catalog.Get(used.Name).ConfigureAwait(false);
+            reason = current.Id == used.Id ? current.WhyReadOnly() : "The table has been deleted.";
+        }
+        catch (ApiException error)
+        {
+            reason = error.Message;
+        }
+
+        if (reason is not null) throw ApiException.Internal($"The write may not reach other regions. {reason}");
+    }
+
     /// <summary>Applies a put, update or delete at most once.</summary>
     /// <param name="call">The call, which supplies the deadline and the catalog.</param>
     /// <param name="write">The write.</param>

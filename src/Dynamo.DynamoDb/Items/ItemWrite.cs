@@ -140,6 +140,12 @@ internal sealed record ItemWrite(WriteParameters Parameters, TableDefinition Tab
 /// <param name="New">The item after the write; null if it does not exist.</param>
 internal sealed record ItemChange(TableDefinition Table, Item? Old, Item? New)
 {
-    /// <summary>Returns the value to store, or null for a delete.</summary>
-    public Value? Encode() => New is null ? null : StoredItem.Encode(Table, New);
+    /// <summary>The write's stamp in a global table, otherwise null.</summary>
+    public Stamp? Stamp { get; init; }
+
+    /// <summary>Returns the value to store, or null for a delete that leaves no marker.</summary>
+    public Value? Encode() => New is null && Stamp is null ? null : StoredItem.Encode(Table, New, Stamp ?? default);
+
+    /// <summary>Works like <see cref="Encode"/>, but without index terms.</summary>
+    public Value? Image() => New is null && Stamp is null ? null : StoredItem.ImageOf(New, Stamp ?? default);
 }

@@ -5,17 +5,18 @@ namespace Dynamo.DynamoDb;
 /// <code>
 ///   index terms | format (1 byte) | length of the extension | extension | attributes
 /// </code>
-/// The extension is written empty and skipped when read. It leaves room for data that must change atomically with the
-/// item.
+/// The extension has the <see cref="Stamp"/> in a global table, and is otherwise empty. There, a deleted item leaves a
+/// marker: the second format, with a stamp and no attributes. Readers treat it as absent.
 /// </remarks>
 /// <param name="Item">The attributes, including those of the key.</param>
 /// <param name="Context">The version that was read, for a compare-and-set.</param>
 internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
 {
-    private const byte Format = 1;
+    private const byte Format = 1, MarkerFormat = 2;
 
-    /// <summary>Decodes the result of a read.</summary>
-    public static StoredItem Of(Found found) => new(Decode(found.Siblings[0].Value!), found.Context);
+    /// <summary>Decodes the result of a read. Returns null for a marker.</summary>
+    public static StoredItem? Of(Found found) =>
+        Decode(found.Siblings[0].Value!) is { } item ? new(item, found.Context) : null;
 
     /// <summary>Decodes the result of a get. Returns null if there is no item, and throws for a failure.</summary>
     public static StoredItem? From(Outcome outcome) => outcome switch
@@ -25,19 +26,41 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
         _ => throw ApiException.From(outcome),
     };
 
-    /// <summary>Returns the value that stores an item, with the terms of the table's indexes.</summary>
-    public static Value Encode(TableDefinition table, Item item) =>
-        IndexedValue.Create(IndexTerms.Of(table, item), ImageOf(item).Body.Span);
+    /// <summary>Returns the value that stores an item, or for null a marker, with its index terms.</summary>
+    public static Value Encode(TableDefinition table, Item? item, Stamp stamp = default) => IndexedValue.Create(
+        item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item), ImageOf(item, stamp).Body.Span);
 
-    /// <summary>Returns the form of an item in a change log, which has no terms.</summary>
-    public static Value ImageOf(Item item)
+    /// <summary>Returns the value that stores an image. A corrupt item is kept as it is, without terms.</summary>
+    public static Value WithTerms(TableDefinition table, Value image) =>
+        TryDecode(image) is var item && (item is not null || IsMarker(image))
+            ? Encode(table, item, StampOf(image))
+            : IndexedValue.Create([], IndexedValue.PayloadOf(image).Span);
+
+    /// <summary>Returns the form of an item, or for null of a marker, in a change log, which has no terms.</summary>
+    public static Value ImageOf(Item? item, Stamp stamp = default)
     {
-        var payload = new WireWriter(item.Bytes.Length + 16);
-        payload.Byte(Format);
-        payload.Bytes([]);
-        payload.Raw(item.Bytes.Span);
+        var attributes = item is null ? [] : item.Bytes.Span;
+        var payload = new WireWriter(attributes.Length + 40);
+        payload.Byte(item is null ? MarkerFormat : Format);
+        payload.Bytes(stamp.Encode());
+        payload.Raw(attributes);
         return new Value { Body = payload.WrittenMemory };
     }
+
+    public static bool IsMarker(Value? value) =>
+        value is not null && IndexedValue.PayloadOf(value).Span is [MarkerFormat, > 0 and var length, .. var rest]
+        && rest.Length == length;
+
+    public static Stamp StampOf(Value value)
+    {
+        var payload = IndexedValue.PayloadOf(value);
+        var from = new WireReader(payload.Span);
+        return from.Byte() is Format or MarkerFormat ? Stamp.Decode(from.Bytes(payload.Length)) : default;
+    }
+
+    /// <summary>Returns a value as a table without replicas has it: an item without a stamp, or null.</summary>
+    public static Value? WithoutStamp(Value? value) => value is null || IsMarker(value) ? null
+        : StampOf(value) != default && TryDecode(value) is { } item ? ImageOf(item) : value;
 
     /// <summary>Works like <see cref="Decode"/>, but returns null for no value and for a corrupt one.</summary>
     public static Item? TryDecode(Value? value)
@@ -53,10 +76,11 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
         }
     }
 
-    /// <summary>Returns the attributes in a value, without copying them.</summary>
+    /// <summary>Returns the attributes in a value, without copying them, or null for a marker.</summary>
     /// <exception cref="InvalidDataException">The value is not an item in a known format.</exception>
-    public static Item Decode(Value value)
+    public static Item? Decode(Value value)
     {
+        if (IsMarker(value)) return null;
         var payload = IndexedValue.PayloadOf(value);
         var from = new WireReader(payload.Span);
         var format = from.Byte();

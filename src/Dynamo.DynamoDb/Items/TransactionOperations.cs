@@ -115,7 +115,7 @@ internal static class TransactionOperations
         capacity.WriteListTo(call.Response);
         return writes;
 
-        int SizeRead(int i) => Math.Max(transaction.ItemsRead[i]?.Item.Size ?? 0, parameters[i].Attributes.Size);
+        int SizeRead(int i) => Math.Max(transaction.ItemsRead[i]?.Item?.Size ?? 0, parameters[i].Attributes.Size);
     }
 
     /// <summary>Throws if items are too large for one transaction.</summary>

@@ -16,8 +16,10 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     private const double MaxBackoffShare = 0.1;
     private const int MaxBackoffDoublings = 4;
 
+    private readonly bool[] _isExact = Array.ConvertAll(writes, static write => write.Table.NeedsExactWrites);
+
     /// <summary>The item of each action as the last attempt read it; null if it was missing or not read.</summary>
-    public IReadOnlyList<StoredItem?> ItemsRead { get; private set; } = [];
+    public IReadOnlyList<ItemRow?> ItemsRead { get; private set; } = [];
 
     /// <summary>Returns the effect of each action, or null if another copy of the request has applied them.</summary>
     public async Task<ItemChange[]?> Run()
@@ -49,8 +51,8 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
     private async Task<Attempt> TryCommit(Task<TokenRecord> tokenRead)
     {
         var startedAt = call.Time.GetTimestamp();
-        List<StoredItem?> old = [];
-        foreach (var chunk in writes.Chunk(ItemStore.ParallelReads))
+        List<ItemRow?> old = [];
+        foreach (var chunk in Enumerable.Range(0, writes.Length).Chunk(ItemStore.ParallelReads))
             old.AddRange(await Task.WhenAll(chunk.Select(ReadIfNeeded)).ConfigureAwait(false));
         ItemsRead = old;
         var seen = await tokenRead.ConfigureAwait(false);
@@ -59,10 +61,20 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         var tables = new TableDefinition[writes.Length];
         for (var i = 0; i < writes.Length; i++)
             tables[i] = await call.Catalog.Get(writes[i].Table.Name).ConfigureAwait(false);
+        if (tables.Where((table, i) => table.NeedsExactWrites && !_isExact[i]).Any())
+        {
+            Array.Fill(_isExact, true);
+            return await TryCommit(tokenRead).ConfigureAwait(false);
+        }
+
         ItemChange[] changes;
         try
         {
-            changes = Cancellation.ForEach(writes.Length, i => writes[i].On(tables[i]).Evaluate(old[i]?.Item));
+            changes = Cancellation.ForEach(writes.Length, i => writes[i].On(tables[i]).Evaluate(old[i]?.Item) with
+            {
+                Table = tables[i],
+                Stamp = IsCheck(i) ? null : tables[i].NextStamp(old[i]?.Stamp, call.Time),
+            });
             TransactionOperations.RejectLarge(changes.Where((_, i) => !IsCheck(i)).Select(static change => change.New));
         }
         catch (ApiException error)
@@ -88,6 +100,8 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
 
     private async Task<Attempt> OnCommitted(ItemChange[] changes)
     {
+        foreach (var change in changes.Where(static change => change.Stamp is not null))
+            await ItemStore.ConfirmReplica(call, change.Table).ConfigureAwait(false);
         var corrections = Enumerable.Range(0, writes.Length).Where(i => !IsCheck(i))
             .Select(i => Reindexing.AfterWrite(call, writes[i].Key, changes[i]));
         await Task.WhenAll(corrections).ConfigureAwait(false);
@@ -103,16 +117,15 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
 
     private bool IsCheck(int index) => writes[index].Parameters.Kind == WriteKind.ConditionCheck;
 
-    private bool NeedsRead(ItemWrite write) => needsOldItems || !write.IsBlind;
+    private async Task<ItemRow?> ReadIfNeeded(int index) => needsOldItems || _isExact[index] || !writes[index].IsBlind
+        ? await call.Items.ReadRow(writes[index].Key, call.Remaining, _isExact[index]).ConfigureAwait(false)
+        : null;
 
-    private Task<StoredItem?> ReadIfNeeded(ItemWrite write) =>
-        NeedsRead(write) ? call.Items.Read(write.Key, call.Remaining) : Task.FromResult<StoredItem?>(null);
-
-    private TransactionAction ActionOf(int index, StoredItem? old, ItemChange change)
+    private TransactionAction ActionOf(int index, ItemRow? old, ItemChange change)
     {
-        var kind = IsCheck(index) ? ActionKind.Check : change.New is null ? ActionKind.Delete : ActionKind.Put;
-        var condition = NeedsRead(writes[index]) ? WriteCondition.Unchanged : WriteCondition.None;
-        var value = kind == ActionKind.Put ? change.Encode() : null;
+        var value = IsCheck(index) ? null : change.Encode();
+        var kind = IsCheck(index) ? ActionKind.Check : value is null ? ActionKind.Delete : ActionKind.Put;
+        var condition = old is null ? WriteCondition.None : WriteCondition.Unchanged;
         return new TransactionAction(writes[index].Key, kind, condition, value)
         {
             Context = old?.Context ?? default,

@@ -95,7 +95,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
                 : keys is not null ? new Authorization(keys, operation) : null;
             json = RequestJson.Parse(body);
             request = new RequestReader(json.RootElement) { Authorization = authorization };
-            var running = service.Run(operation, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"]);
+            var routed = Forwarding.Route(operation, service.Region, http.Request.Headers.Authorization);
+            var running = service.Run(routed, request, response.Json, http.Request.Headers["amz-sdk-invocation-id"]);
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             error = running.Exception?.InnerException as ApiException;
             if (error is null) await running.ConfigureAwait(false);

@@ -5,6 +5,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>An operation of the DynamoDB API, with the permission that it requires.</summary>
 internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall, Task> Run)
 {
+    /// <summary>The start of the targets of replication, which are our own. It has their version.</summary>
+    public const string ReplicationPrefix = "DynamoAkkaReplication_1.";
+
     private const string TargetPrefix = "DynamoDB_20120810.", StreamsPrefix = "DynamoDBStreams_20120810.";
 
     /// <summary>All supported operations.</summary>
@@ -49,8 +52,9 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         OfStreams("GetRecords", StreamOperations.GetRecords),
     ];
 
-    private static readonly FrozenDictionary<string, ApiOperation> ByTarget =
-        All.ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal);
+    private static readonly Lazy<FrozenDictionary<string, ApiOperation>> ByTarget = new(static () =>
+        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All)
+            .ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal));
 
     /// <summary>The operation's <c>X-Amz-Target</c> header.</summary>
     public string Target { get; private init; } = TargetPrefix + Name;
@@ -64,7 +68,7 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
     public bool ChecksTables { get; private init; }
 
     /// <summary>Returns the operation that an <c>X-Amz-Target</c> header names, or null.</summary>
-    public static ApiOperation? Find(string target) => ByTarget.GetValueOrDefault(target);
+    public static ApiOperation? Find(string target) => ByTarget.Value.GetValueOrDefault(target);
 
     /// <summary>Returns the error for a target that <see cref="Find"/> does not know.</summary>
     /// <remarks>The SDKs and Terraform take this error type to mean that an optional feature is absent.</remarks>
@@ -82,6 +86,9 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         return new ApiException("UnknownOperationException", message);
     }
 
+    public static ApiOperation OfReplication(string name, Right permission, Func<ApiCall, Task> run) =>
+        PerTable(name, permission, run) with { Target = ReplicationPrefix + name };
+
     private static ApiOperation PerTable(string name, Right permission, Func<ApiCall, Task> run) =>
         new(name, permission, run) { ChecksTables = true };
 
@@ -94,7 +101,8 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         if (Mentions("Kinesis")) return "Kinesis destinations; read the table's stream instead";
         if (Mentions("Vector")) return "vector search";
         if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
-        if (Mentions("GlobalTable") || Mentions("Replica")) return "global tables";
+        if (Mentions("GlobalTable")) return "global tables of version 2017.11.29; use UpdateTable with ReplicaUpdates";
+        if (Mentions("AutoScaling")) return "auto scaling";
         if (Mentions("Export") || Mentions("Import"))
             return "exports and imports through S3; use 'dynamo export' and 'dynamo import'";
         if (Mentions("Endpoints")) return "endpoint discovery; configure the endpoint in the client";

@@ -37,11 +37,4 @@ internal static class ConsoleOperations
         var table = await call.Catalog.Get(tableName).ConfigureAwait(false);
         await call.Items.Apply(call, parameters.On(table), needsOldItem: false).ConfigureAwait(false);
     }
-
-    private sealed class SameItem(Item expected) : Condition
-    {
-        public override IEnumerable<string> Attributes => expected.Names;
-
-        public override bool Matches(Item? item, Deadline deadline = default) => expected.Equals(item);
-    }
 }

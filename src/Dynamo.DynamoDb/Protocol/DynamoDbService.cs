@@ -12,13 +12,16 @@ internal sealed class DynamoDbService
 
     private readonly ILogger _log;
 
-    public DynamoDbService(INodePort node, TimeProvider time, ILogger log, TimeSpan requestTimeout)
+    public DynamoDbService(
+        INodePort node, TimeProvider time, ILogger log, TimeSpan requestTimeout, Region? region = null)
     {
         Node = node;
         Time = time;
         _log = log;
         RequestTimeout = requestTimeout;
-        Catalog = new Catalog(node, time);
+        Region = region ?? new Region(TableDefinition.DefaultRegion);
+        Replicator = new Replicator(this);
+        Catalog = new Catalog(node, time) { Region = Region.Name };
         Admission = new TableAdmission(
             node, time, NodeSettings.Standard with { RequestTimeout = requestTimeout }, maxCalls: int.MaxValue);
         Items = new ItemStore(node, time);
@@ -39,6 +42,10 @@ internal sealed class DynamoDbService
     public TableAdmission Admission { get; init; }
 
     public Catalog Catalog { get; }
+
+    public Region Region { get; }
+
+    public Replicator Replicator { get; }
 
     public Histories Histories { get; }
 

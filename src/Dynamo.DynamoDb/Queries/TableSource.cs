@@ -6,7 +6,7 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
     // A page that takes this many requests has many items, or has met a long run of tombstones.
     private const int MinRequestsOfSlowPage = 8;
 
-    private long _count, _bytes;
+    private long _count, _bytes, _markers;
     private int _requests;
 
     public Item? StoppedAt { get; private set; }
@@ -65,14 +65,19 @@ internal sealed class TableSource(ApiCall call, TableDefinition table) : IItemSo
     {
         var bySize = _bytes == 0 ? limit : ((PageReader.MaxBytes - _bytes) * _count / _bytes) + 1;
         var wanted = _count < limit && _bytes < PageReader.MaxBytes ? Math.Min(limit - _count, bySize) : _count;
-        return (int)Math.Min(wanted, RangeReadRequest.MaxLimit);
+        return (int)Math.Min(wanted + _markers, RangeReadRequest.MaxLimit);
     }
 
     private async IAsyncEnumerable<Item> Decode(IAsyncEnumerable<KeyedValue> values)
     {
         await foreach (var value in values.ConfigureAwait(false))
         {
-            var item = StoredItem.Of(value.Found).Item;
+            if (StoredItem.Of(value.Found)?.Item is not { } item)
+            {
+                _markers++;
+                continue;
+            }
+
             _count++;
             _bytes += item.Size;
             yield return item;

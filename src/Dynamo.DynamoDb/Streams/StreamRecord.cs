@@ -24,11 +24,14 @@ internal sealed class StreamRecord
 
     /// <summary>Returns the record of a change, or null if the item has not changed.</summary>
     /// <remarks>A corrupt image is left out, because an error would stop the shard's consumers for good.</remarks>
-    public static StreamRecord? Of(TableStream stream, ShardIterator position, CapturedChange change) =>
-        (StoredItem.TryDecode(change.Old), StoredItem.TryDecode(change.New)) is var (old, next)
-            && (old ?? next) is not null
-            ? new StreamRecord(stream, position, change, old, next)
-            : null;
+    public static StreamRecord? Of(TableStream stream, ShardIterator position, CapturedChange change)
+    {
+        change = change with { Old = StoredItem.WithoutStamp(change.Old), New = StoredItem.WithoutStamp(change.New) };
+        var (old, next) = (StoredItem.TryDecode(change.Old), StoredItem.TryDecode(change.New));
+        return (old ?? next) is null || Equals(change.Old, change.New)
+            ? null
+            : new StreamRecord(stream, position, change, old, next);
+    }
 
     public void Write(Utf8JsonWriter json)
     {
@@ -36,7 +39,7 @@ internal sealed class StreamRecord
         json.WriteString("eventName", _change.Old is null ? "INSERT" : _change.New is null ? "REMOVE" : "MODIFY");
         json.WriteString("eventVersion", "1.1");
         json.WriteString("eventSource", "aws:dynamodb");
-        json.WriteString("awsRegion", TableDefinition.Region);
+        json.WriteString("awsRegion", _stream.Table.Region);
         json.WriteStartObject("dynamodb");
         json.WriteNumber("ApproximateCreationDateTime", _change.Time / 1_000_000);
         Write(json, "Keys", _keys);

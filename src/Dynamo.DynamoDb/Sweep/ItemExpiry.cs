@@ -58,7 +58,11 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
             || IndexTerms.ExpiryOf(ttl, item) != IndexTerms.ExpiryOf(candidate.Term.Span)
             || await IfEnabled(table, ttl).ConfigureAwait(false) is not { } current) return;
         var capture = current.Capture is { } plain ? plain with { IsExpiry = true } : null;
-        await store.CompareAndSet(key, found.Context, null, capture: capture).ConfigureAwait(false);
+
+        // The marker beats only this version, so a renewal in another region wins.
+        var stamp = StoredItem.StampOf(found.Siblings[0].Value!) with { IsExpiry = true };
+        var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
+        await store.CompareAndSet(key, found.Context, marker, capture: capture).ConfigureAwait(false);
     }
 
     // Returns the current definition if it still has the setting.

@@ -106,6 +106,7 @@ internal sealed class Sweeper
     private async Task<TimeSpan> Poll(CancellationToken cancel)
     {
         var tables = (await _catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting).ToList();
+        _service.Replicator.OnListed(tables, cancel);
         if (Uptime >= _nextArchivePoll)
         {
             _archive = await _catalog.ListArchive().ConfigureAwait(false);

@@ -105,6 +105,7 @@ internal sealed partial class Catalog
         {
             IsDeleting = false,
             Archived = entry,
+            Replicas = null,
             History = table.History.WithoutStream(now, extent.Ends.Select(static end => end.Page)),
         };
         var remove = new TransactionAction(table.StoredKey, ActionKind.Delete, WriteCondition.Unchanged)

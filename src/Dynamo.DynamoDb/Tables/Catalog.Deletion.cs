@@ -19,8 +19,8 @@ internal sealed partial class Catalog
             ? throw ApiException.Validation(
                 "Resource cannot be deleted as it is currently protected against deletion. "
                 + "Disable deletion protection first.")
-            : table with { IsDeleting = true }).ConfigureAwait(false) ?? throw TableNotFound(name);
-        await TryFinishDeletion(table).ConfigureAwait(false);
+            : table.Deleted()).ConfigureAwait(false) ?? throw TableNotFound(name);
+        if (table.IsDeleting) await TryFinishDeletion(table).ConfigureAwait(false);
         return table;
     }
 

@@ -32,11 +32,19 @@ internal sealed partial class Catalog
         _renewal = new CatalogRenewal(clock, ReadStamp, Preload, InvalidationsOf);
     }
 
+    /// <inheritdoc cref="TableDefinition.Region"/>
+    public string Region { get; init; } = TableDefinition.DefaultRegion;
+
     private bool HasType => _node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true };
 
     /// <summary>Returns a table's cached definition; throws if it does not exist or is being deleted.</summary>
-    public async ValueTask<TableDefinition> Get(string name) =>
-        await TryGet(name).ConfigureAwait(false) ?? throw ApiException.ResourceNotFound();
+    public async ValueTask<TableDefinition> Get(string name)
+    {
+        var table = await TryGet(name).ConfigureAwait(false);
+        // DescribeTable may already have reported the replica as active.
+        if (table is { IsIncompleteReplica: true }) table = await _cache.Reload(name).ConfigureAwait(false);
+        return table is { IsIncompleteReplica: false } ? table : throw ApiException.ResourceNotFound();
+    }
 
     /// <summary>
     /// Works like <see cref="Get(string)"/>, but returns null instead of throwing if there is no such table.
@@ -172,7 +180,7 @@ internal sealed partial class Catalog
     // Any node that sees a deletion completes it, in case the node that began it has died.
     private Entry Decode(Found found)
     {
-        var table = TableCodec.Decode(found.Siblings[0].Value!);
+        var table = TableCodec.Decode(found.Siblings[0].Value!) with { Region = Region };
         if (table.IsDeleting) FinishDeletionInBackground(table);
         return new Entry(table, found);
     }

@@ -13,7 +13,8 @@ namespace Dynamo.DynamoDb;
 internal static class TableCodec
 {
     // The second format has members for streams, backups or restores, and needs protocol level 8.
-    private const int Format = 1, FormatWithHistory = 2;
+    // The third has replicas, and needs level 9.
+    private const int Format = 1, FormatWithHistory = 2, NewestFormat = 3;
 
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -28,6 +29,10 @@ internal static class TableCodec
     /// <summary>Reads the result of <see cref="Serialize"/>.</summary>
     public static T Deserialize<T>(string json) =>
         JsonSerializer.Deserialize<T>(json, Options) ?? throw new FormatException("A member is null.");
+
+    /// <inheritdoc cref="Deserialize{T}(string)"/>
+    public static T Deserialize<T>(JsonElement json) =>
+        json.Deserialize<T>(Options) ?? throw new FormatException("A member is null.");
 
     /// <summary>Returns a definition's stored value. Equal definitions have equal values.</summary>
     public static Value Encode(TableDefinition table)
@@ -44,9 +49,9 @@ internal static class TableCodec
         {
             using var document = JsonDocument.Parse(value.Body);
             var format = document.RootElement.GetProperty("format").GetInt32();
-            if (format is Format or FormatWithHistory) return ReadTable(document.RootElement);
+            if (format is >= Format and <= NewestFormat) return ReadTable(document.RootElement);
             throw ApiException.Internal(
-                $"A table definition has format {format}, but this version reads up to {FormatWithHistory}. "
+                $"A table definition has format {format}, but this version reads up to {NewestFormat}. "
                 + "Upgrade this node.");
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException
@@ -61,7 +66,8 @@ internal static class TableCodec
         json.WriteStartObject();
         json.WriteNumber(
             "format",
-            table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
+            table.NeedsExactWrites ? NewestFormat
+            : table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
                 ? Format
                 : FormatWithHistory);
         json.WriteString("name", table.Name);
@@ -87,6 +93,7 @@ internal static class TableCodec
         json.WriteString("table_class", table.Settings.TableClass);
         json.WriteString("kms_key", table.Settings.KmsKey);
         Write(json, table.Settings.Throughput);
+        WriteOptional(json, "replicas", table.Replicas);
         WriteOptional(json, "history", table.History);
         WriteOptional(json, "archived", table.Archived);
         WriteOptional(json, "filling", table.Filling);
@@ -121,6 +128,7 @@ internal static class TableCodec
                 : null,
             Tags = json.GetProperty("tags").EnumerateObject().ToImmutableSortedDictionary(
                 static tag => tag.Name, static tag => Text(tag.Value), StringComparer.Ordinal),
+            Replicas = ReadOptional<ReplicaSet>(json, "replicas"),
             History = ReadOptional<TableHistory>(json, "history"),
             Archived = ReadOptional<ArchiveEntry>(json, "archived"),
             Filling = ReadOptional<CopyJob>(json, "filling"),

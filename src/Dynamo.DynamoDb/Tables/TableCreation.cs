@@ -67,10 +67,7 @@ internal static class TableCreation
 internal static class UnsupportedParameters
 {
     private static readonly string[] OfGlobalTables =
-    [
-        "ReplicaUpdates", "GlobalTableWitnessUpdates", "GlobalTableSourceArn", "GlobalTableSettingsReplicationMode",
-        "MultiRegionConsistency",
-    ];
+        ["GlobalTableWitnessUpdates", "GlobalTableSourceArn", "GlobalTableSettingsReplicationMode"];
 
     /// <summary>Throws the request's constraint violations, or else the error for an unsupported parameter.</summary>
     public static void Check(RequestReader request)
@@ -78,9 +75,11 @@ internal static class UnsupportedParameters
         request.ThrowIfInvalid();
         if (request.String("ResourcePolicy") is { Length: > 0 }) throw Unsupported("ResourcePolicy", "IAM policies");
         foreach (var name in OfGlobalTables)
-            if (request.Has(name)) throw Unsupported(name, "global tables");
+            if (request.Has(name)) throw Unsupported(name, "witnesses and multi-account global tables");
+        if (request.String("MultiRegionConsistency") is not (null or "EVENTUAL"))
+            throw Unsupported("MultiRegionConsistency", "strongly consistent global tables");
         if (request.Boolean("DisassociationProtectionEnabled") == true)
-            throw Unsupported("DisassociationProtectionEnabled", "global tables");
+            throw Unsupported("DisassociationProtectionEnabled", "multi-account global tables");
         foreach (var name in (string[])["VectorIndexes", "VectorIndexUpdates", "VectorIndexOverride"])
             if (request.List(name)?.GetArrayLength() > 0) throw Unsupported(name, "vector search");
     }

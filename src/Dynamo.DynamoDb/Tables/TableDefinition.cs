@@ -12,8 +12,10 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The account in every ARN. It is the placeholder that the AWS documentation uses.</summary>
     public const string Account = "123456789012";
 
-    /// <summary>The region in every ARN.</summary>
-    public const string Region = "us-east-1";
+    public const string DefaultRegion = "us-east-1";
+
+    /// <summary>The cluster's region, for ARNs. It is not stored, and the region in a request's ARN is ignored.</summary>
+    public string Region { get; init; } = DefaultRegion;
 
     /// <summary>The table's id, from which <see cref="Bucket"/> is derived.</summary>
     public string Id { get; private init => (field, Bucket) = (value, TableType.BucketOf(value)); } = Id;
@@ -48,22 +50,42 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
 
     public TableSettings Settings { get; init; } = new();
 
-    public string Arn => ArnOf(Name);
+    public string Arn => ArnOf(Name, Region);
 
     /// <summary>The protocol's <c>TableStatus</c>.</summary>
-    public string Status => IsDeleting ? "DELETING" : Filling is null ? "ACTIVE" : "CREATING";
+    public string Status => IsDeleting ? "DELETING" : Filling is not null ? "CREATING"
+        : Replicas is { Detached: null } set ? set.Local().Status() : "ACTIVE";
 
     /// <summary>The key attributes of the table and its indexes, by name.</summary>
     public IEnumerable<KeyAttribute> Attributes => Keys.Concat(Indexes.SelectMany(static index => index.Keys))
         .Distinct().OrderBy(static attribute => attribute.Name, StringComparer.Ordinal);
 
-    public static string ArnOf(string name) => $"arn:aws:dynamodb:{Region}:{Account}:table/{name}";
+    public static string ArnOf(string name, string region = DefaultRegion) =>
+        $"arn:aws:dynamodb:{region}:{Account}:table/{name}";
 
     public IndexDefinition? FindIndex(string name) => Indexes.FirstOrDefault(index => index.Name == name);
 
     /// <summary>Returns the definition with the same index, identified by its id, in another state.</summary>
     public TableDefinition WithChanged(IndexDefinition changed) =>
         this with { Indexes = [.. Indexes.Select(index => index.Id == changed.Id ? changed : index)] };
+
+    /// <summary>Returns the definition with the indexes and the TTL setting of a table in another cluster.</summary>
+    public TableDefinition WithIndexesOf(TableDefinition source)
+    {
+        // The items lack the terms of a new index, so it gets a new id and a backfill.
+        var lastId = LastIndexId;
+        return this with
+        {
+            Indexes = [.. source.Indexes.Select(index => FindIndex(index.Name) is { } own && own.HasSchemaOf(index)
+                ? own with { Throughput = index.Throughput }
+                : index.WithoutState() with { Id = ++lastId, IsBackfilling = true })],
+            TimeToLive = source.TimeToLive is not { } ttl ? null
+                : ttl.Attribute == TimeToLive?.Attribute ? TimeToLive
+                : ttl with { IndexId = ++lastId },
+            LastIndexId = lastId,
+            SchemaVersion = SchemaVersion + 1,
+        };
+    }
 }
 
 /// <summary>A local or global secondary index.</summary>
@@ -91,6 +113,18 @@ internal sealed record IndexDefinition(
 
     /// <summary>The protocol's <c>IndexStatus</c>.</summary>
     public string Status => IsBackfilling ? "CREATING" : "ACTIVE";
+
+    /// <summary>Returns only what a client has specified, without the state that belongs to one cluster.</summary>
+    public IndexDefinition WithoutState() => new(Name, 0, IsLocal, PartitionKeys, SortKeys)
+    {
+        Projection = Projection,
+        NonKeyAttributes = NonKeyAttributes,
+        Throughput = Throughput,
+    };
+
+    public bool HasSchemaOf(IndexDefinition other) => (IsLocal, Projection) == (other.IsLocal, other.Projection)
+        && PartitionKeys.SequenceEqual(other.PartitionKeys) && SortKeys.SequenceEqual(other.SortKeys)
+        && NonKeyAttributes.ToHashSet().SetEquals(other.NonKeyAttributes);
 }
 
 /// <summary>The attributes that a read of an index returns. The numbers are stored.</summary>

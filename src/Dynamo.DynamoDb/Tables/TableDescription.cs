@@ -35,6 +35,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         WriteSettings(table.Settings);
         if (table.History?.Streams is [.., var stream]) WriteStream(stream);
         if (table.Filling is { } job) WriteRestore(job);
+        if (table.Replicas is { Detached: null } set && set.Peers() is [_, ..] peers) WriteReplicas(peers);
         var indexes = DeletedIndex is null ? table.Indexes : table.Indexes.Add(DeletedIndex);
         foreach (var kind in indexes.GroupBy(static index => index.IsLocal))
             json.WriteObjects(kind.Key ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes", kind, WriteIndex);
@@ -83,10 +84,20 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteEndObject();
     }
 
+    private void WriteReplicas(List<Replica> peers)
+    {
+        json.WriteString("GlobalTableVersion", "2019.11.21");
+        json.WriteObjects("Replicas", peers.OrderBy(static peer => peer.Region, StringComparer.Ordinal), peer =>
+        {
+            json.WriteString("RegionName", peer.Region);
+            json.WriteString("ReplicaStatus", peer.Status());
+        });
+    }
+
     private void WriteRestore(CopyJob job)
     {
         json.WriteStartObject("RestoreSummary");
-        json.WriteString("SourceTableArn", TableDefinition.ArnOf(job.SourceName));
+        json.WriteString("SourceTableArn", TableDefinition.ArnOf(job.SourceName, table.Region));
         if (job.BackupArn is not null) json.WriteString("SourceBackupArn", job.BackupArn);
         json.WriteTime("RestoreDateTime", job.RestoredTo);
         json.WriteBoolean("RestoreInProgress", true);
@@ -116,7 +127,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteEndObject();
     }
 
-    private static string KmsArnOf(string key) => $"arn:aws:kms:{TableDefinition.Region}:{TableDefinition.Account}:"
+    private string KmsArnOf(string key) => $"arn:aws:kms:{table.Region}:{TableDefinition.Account}:"
         + (key.StartsWith("alias/", StringComparison.Ordinal) ? key : $"key/{key}");
 
     private void WriteSummary(string member, string name, string value)

@@ -8,7 +8,11 @@ internal static class TableOperations
 
     public static async Task CreateTable(ApiCall call)
     {
-        var table = TableCreation.Read(call.Request, out var viewType) with { CreatedAt = call.Time.GetUtcNow() };
+        var table = TableCreation.Read(call.Request, out var viewType) with
+        {
+            CreatedAt = call.Time.GetUtcNow(),
+            Region = call.Catalog.Region,
+        };
         await CreateType(call).ConfigureAwait(false);
         if (viewType is not null) table = await call.Service.Histories.Begin(table, viewType).ConfigureAwait(false);
         await call.Catalog.Create(table).ConfigureAwait(false);
@@ -36,6 +40,14 @@ internal static class TableOperations
 
     public static async Task UpdateTable(ApiCall call)
     {
+        if (call.Request.Has("ReplicaUpdates"))
+        {
+            var global = await ReplicaUpdate.Run(call).ConfigureAwait(false);
+            var counts = await TableSummaries.TryReadStatistics(call.Node, global).ConfigureAwait(false);
+            new TableDescription(call.Response, global, counts).Write("TableDescription");
+            return;
+        }
+
         var request = new TableUpdate(call.Request) { Now = call.Time.GetUtcNow() };
         IndexDefinition? deleted = null;
         TableDefinition Apply(TableDefinition current)
@@ -93,8 +105,8 @@ internal static class TableOperations
         return tables;
     }
 
-    // A cluster that has just started may still be agreeing on its protocol level.
-    private static async Task CreateType(ApiCall call)
+    /// <summary>Creates the tables' type. A new cluster may still be agreeing on its protocol level.</summary>
+    public static async Task CreateType(ApiCall call)
     {
         while (await call.Catalog.TryCreateType().ConfigureAwait(false) is { } failure)
         {

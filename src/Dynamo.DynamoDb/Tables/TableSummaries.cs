@@ -26,7 +26,9 @@ internal static class TableSummaries
             var histories = withHistories ? OrNull(ReadHistories(node, catalog, all)) : null;
             var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
             var states = all.Count == 0 ? null : await OrNull(new SweepStore(node).ReadStates()).ConfigureAwait(false);
-            return new TableListing([.. all.Select(table => Summarize(table, states))])
+            List<TableSummary> summaries = [];
+            foreach (var table in all) summaries.Add(await Summarize(node, table, states).ConfigureAwait(false));
+            return new TableListing([.. summaries])
             {
                 DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),
@@ -68,7 +70,8 @@ internal static class TableSummaries
            select new DamagedBackup(backup.Name, backup.Archived!.Name, backup.BackupArn, backup.Archived.Damage!),
     ];
 
-    private static TableSummary Summarize(TableDefinition table, Dictionary<string, SweepState>? states)
+    private static async Task<TableSummary> Summarize(
+        INodePort node, TableDefinition table, Dictionary<string, SweepState>? states)
     {
         var statistics = states?.GetValueOrDefault(table.Id, SweepState.Initial).Statistics;
         return new TableSummary(
@@ -78,6 +81,8 @@ internal static class TableSummaries
         {
             Arn = table.Arn,
             HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
+            Replication = await ReplicaStatus.Summarize(new SweepStore(node), table, TimeProvider.System.GetUtcNow())
+                .ConfigureAwait(false),
         };
     }
 }

@@ -33,31 +33,34 @@ internal static class ItemReplacement
         var states = await Task.WhenAll(batch.Writes.Select(write => write.Version == 0
             ? Task.FromResult<Outcome?>(null)
             : Read(ctx, write.Key))).ConfigureAwait(false);
-        if (await CheckDefinition(ctx, batch).ConfigureAwait(false) is { } failure)
+        var definition = await ReadDefinition(ctx, batch).ConfigureAwait(false);
+        if (definition is not Found found)
         {
-            await (failure is ConditionFailed
+            await (definition is ConditionFailed
                 ? HttpResponses.JsonObject(ctx, static json => json.WriteBoolean("definition_changed", true))
-                : HttpResponses.Failure(ctx, failure)).ConfigureAwait(false);
+                : HttpResponses.Failure(ctx, definition!)).ConfigureAwait(false);
             return;
         }
 
         var capture = batch.Log is { } log ? new Capture(log) : null;
-        var outcomes = await Task.WhenAll(batch.Writes.Zip(states, (write, state) => Write(ctx, write, state, capture)))
-            .ConfigureAwait(false);
+        var import = ctx.Node.TableApi()!.ImporterFor(found.Siblings[0].Value!);
+        var outcomes = await Task.WhenAll(batch.Writes.Zip(
+            states, (write, state) => import?.Invoke(write) ?? Write(ctx, write, state, capture))).ConfigureAwait(false);
         await Respond(ctx, outcomes).ConfigureAwait(false);
     }
 
     private static async Task<Outcome?> Read(HttpRequestContext ctx, Key key) =>
         await ctx.Node.Execute(new GetRequest(key, GetOptions.None)).ConfigureAwait(false);
 
-    private static async Task<Outcome?> CheckDefinition(HttpRequestContext ctx, ItemBatch batch)
+    private static async Task<Outcome?> ReadDefinition(HttpRequestContext ctx, ItemBatch batch)
     {
+        if (ctx.Node.TableApi() is null) return new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started.");
         var started = ctx.Options.Time.GetTimestamp();
         return await Read(ctx, batch.Definition).ConfigureAwait(false) switch
         {
-            Found { Siblings: [var current] } when current.Dot.Counter == batch.DefinitionVersion =>
+            Found { Siblings: [var current] } found when current.Dot.Counter == batch.DefinitionVersion =>
                 ctx.Options.Time.GetElapsedTime(started) < DefinitionLifetime
-                    ? null
+                    ? found
                     : new NotReady("The table's definition could not be read in time."),
             Found or NotFound => new ConditionFailed(KeyExists: false),
             var failure => failure,

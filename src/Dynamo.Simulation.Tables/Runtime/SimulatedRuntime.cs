@@ -26,6 +26,9 @@ internal sealed class SimulatedRuntime : TableRuntime
     /// <summary>The report of code that has left the run's thread, or null if none has.</summary>
     public string? Escape => _escape;
 
+    /// <summary>The node whose process is running, or null.</summary>
+    public SimulatedNode? Running => _running;
+
     /// <summary>Runs a function on a thread without a synchronization context, on which awaits resume inline.</summary>
     public static T OnOwnThread<T>(Func<T> run)
     {

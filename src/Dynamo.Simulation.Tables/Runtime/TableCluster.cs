@@ -19,19 +19,33 @@ internal sealed class TableCluster
     private readonly List<string> _tasks = [];
     private long _calls;
 
-    public TableCluster(SimulationEnvironment environment, Mutant? mutant = null, TextWriter? output = null)
+    /// <summary>Creates a cluster. Further regions of a run share the time and the trace of the first.</summary>
+    public TableCluster(
+        SimulationEnvironment environment, Mutant? mutant = null, TextWriter? output = null, string? region = null,
+        TableCluster? first = null)
     {
-        Simulator = new Simulator(environment, mutant, new Trace(output)) { RecordsDisks = false };
+        var trace = first?.Simulator.Trace ?? new Trace(output);
+        Simulator = new Simulator(environment, mutant, trace, region ?? "n") { RecordsDisks = false };
+        if (first is not null) Simulator.ShareTimeWith(first.Simulator);
+        Region = new Region(region ?? TableDefinition.DefaultRegion);
         Simulator.CreateLayer = node => new TableProcess(this, node);
         if (mutant is ConsensusMutant consensus) consensus.Simulator = Simulator;
         Mutant = mutant as TableMutant;
-        Runtime = new SimulatedRuntime(Simulator);
+        Runtime = first?.Runtime ?? new SimulatedRuntime(Simulator);
         Random = new Prng(environment.Seed ^ 0x7AB1C);
     }
 
     public Simulator Simulator { get; }
 
     public SimulatedRuntime Runtime { get; }
+
+    public Region Region { get; }
+
+    /// <inheritdoc cref="VirtualTimeProvider.Offset"/>
+    public TimeSpan ClockOffset { get; set; }
+
+    /// <inheritdoc cref="Replicator.RemoveMarkersEvery"/>
+    public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(1);
 
     public TableMutant? Mutant { get; }
 
@@ -80,7 +94,12 @@ internal sealed class TableCluster
         : $"These tasks are unfinished after {LivenessLimit / Second} s without faults: {string.Join(", ", _tasks)}.";
 
     /// <summary>Sends a call once, to the given node or to a random member that is not paused.</summary>
-    public async Task<ApiResponse> Call(string operation, object request, SimulatedNode? node = null)
+    public Task<ApiResponse> Call(string operation, object request, SimulatedNode? node = null) => Call(
+        ApiOperation.All.Concat(ReplicaAdministration.All).First(known => known.Name == operation),
+        JsonSerializer.SerializeToUtf8Bytes(request, Json), node);
+
+    /// <inheritdoc cref="Call(string, object, SimulatedNode)"/>
+    public async Task<ApiResponse> Call(ApiOperation known, byte[] body, SimulatedNode? node = null)
     {
         List<SimulatedNode> targets = node is not null ? [node]
             : [.. Simulator.ClientTargets.Where(target => target.Layer is not null && target.PausedUntil <= Now)];
@@ -91,9 +110,9 @@ internal sealed class TableCluster
         }
 
         var (id, trace) = (++_calls, Simulator.Trace);
-        var body = JsonSerializer.SerializeToUtf8Bytes(request, Json);
+        var operation = known.Name;
         if (trace.Tells) trace.WriteLine(Now, $"call {id}", $"{operation} at {chosen.Name} {JsonElement.Parse(body)}");
-        var response = await process.Call(ApiOperation.All.First(known => known.Name == operation), body);
+        var response = await process.Call(known, body);
         if (trace.Tells) trace.WriteLine(Now, $"call {id}", $"{operation} returns {response}");
         return response;
     }

@@ -17,15 +17,16 @@ internal sealed class TableProcess : INodeLayer, ILogger
     {
         _cluster = cluster;
         _node = node;
-        var time = new VirtualTimeProvider(Simulator, Runtime, node);
+        var time = new VirtualTimeProvider(Simulator, Runtime, node) { Offset = () => cluster.ClockOffset };
         _mailbox = new TableMailbox(
             time, TableRuntime.NextUInt64(), (to, message) => Post(() => Simulator.Send(node, to, message)));
         var port = new SimulatedPort(
             node.Machine!, _mailbox, request => cluster.Mutant?.Execute(this, request) ?? Execute(request));
         var settings = Simulator.Environment.Settings;
-        Service = new DynamoDbService(port, time, this, settings.RequestTimeout)
+        Service = new DynamoDbService(port, time, this, settings.RequestTimeout, cluster.Region)
         {
             StreamRetention = settings.StreamRetention,
+            Replicator = { RemoveMarkersEvery = cluster.RemoveMarkersEvery },
         };
         if (cluster.Sweeps) StartSweep();
     }

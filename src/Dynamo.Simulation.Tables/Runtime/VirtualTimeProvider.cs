@@ -4,12 +4,15 @@ namespace Dynamo.Simulation.Tables;
 internal sealed class VirtualTimeProvider(Simulator simulator, SimulatedRuntime runtime, SimulatedNode node)
     : TimeProvider
 {
+    /// <summary>The source of an error of the wall clock that only the table layer sees.</summary>
+    public Func<TimeSpan> Offset { get; init; } = static () => TimeSpan.Zero;
+
     public override long TimestampFrequency => Second;
 
     public override long GetTimestamp() => simulator.Now;
 
     public override DateTimeOffset GetUtcNow() =>
-        DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(node.Clock.At(simulator.Now).Microseconds);
+        DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(node.Clock.At(simulator.Now).Microseconds) + Offset();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

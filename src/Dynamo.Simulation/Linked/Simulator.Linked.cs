@@ -8,6 +8,9 @@ internal sealed partial class Simulator
     // _linked is set in the cluster that drives the event loop of both, and _linkedFrom in the other one.
     private Simulator? _linked, _linkedFrom;
 
+    // The clusters that any one of them runs together, or none.
+    private List<Simulator> _regions = [];
+
     /// <summary>The other cluster; null for none.</summary>
     public Simulator? Linked
     {
@@ -30,10 +33,19 @@ internal sealed partial class Simulator
 
     private Simulator? RemoteSide => _linked ?? _linkedFrom;
 
+    /// <summary>Makes this cluster share the virtual time of another, and of all that already do.</summary>
+    public void ShareTimeWith(Simulator first)
+    {
+        if (first._regions.Count == 0) first._regions.Add(first);
+        _regions = first._regions;
+        _regions.Add(this);
+    }
+
     private void SetTime(long now)
     {
         Now = now;
         if (_linked is not null) _linked.Now = now;
+        foreach (var region in _regions) region.Now = now;
     }
 
     private void SendToRemoteCluster(SimulatedNode node, NodeId to, Message message)

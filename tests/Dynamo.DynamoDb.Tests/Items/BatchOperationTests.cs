@@ -117,7 +117,7 @@ public sealed class BatchOperationTests : ItemTableTest
     }
 
     private static bool IsWriteOfB(ClientRequest request) =>
-        request is ConsistentWriteRequest { Value: { } value } && StoredItem.Decode(value)["pk"]?.AsString() == "b";
+        request is ConsistentWriteRequest { Value: { } value } && StoredItem.Decode(value)!["pk"]?.AsString() == "b";
 
     private string Batch(string requests) => $"{{'RequestItems':{{'{Table}':{requests}}}}}";
 }

@@ -211,7 +211,7 @@ public sealed class ItemOperationTests : ItemTableTest
     {
         byte[] attributes = [1, (byte)'a', 1, 1, (byte)'x'];
 
-        var item = StoredItem.Decode(IndexedValue.Create([], [1, 2, 0xAA, 0xBB, .. attributes]));
+        var item = StoredItem.Decode(IndexedValue.Create([], [1, 2, 0xAA, 0xBB, .. attributes]))!;
 
         Assert.Equal("x", item["a"]?.AsString());
         Assert.Throws<InvalidDataException>(() => StoredItem.Decode(IndexedValue.Create([], [2, 0, .. attributes])));

@@ -43,7 +43,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         await Pass();
 
         Assert.Equal(["changed", "untouched"], await Indexed(index));
-        Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!).Item);
+        Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!)!.Item);
         Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
     }
 
@@ -352,6 +352,6 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     {
         var request = new ScanRequest(_table.Bucket, default, new PartitionId(_store.Node.Ring.PartitionCount - 1), 100);
         var items = await Pages.Scan(_store.Node, request).ToListAsync();
-        return items.Select(static item => StoredItem.Of(item.Found).Item["pk"]!.Value.AsString()).Order(StringComparer.Ordinal);
+        return items.Select(static item => StoredItem.Of(item.Found)!.Item["pk"]!.Value.AsString()).Order(StringComparer.Ordinal);
     }
 }

@@ -58,7 +58,7 @@ public sealed partial class TableValidationTests
     [InlineData("'AttributeDefinitions':[]", "Validation", "At least one of")]
     [InlineData("'BillingMode':'PROVISIONED'", "Validation", "must both be specified")]
     [InlineData("'StreamSpecification':{'StreamEnabled':true}", "Validation", "stream view type is required")]
-    [InlineData("'ReplicaUpdates':[{'Create':{'RegionName':'eu-west-1'}}]", "Validation", "global tables")]
+    [InlineData("'ReplicaUpdates':[{'Create':{'RegionName':'eu-west-1'}}]", "Validation", "is not a peer")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{}]", "Validation", "must not be null")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'idx'}}]", "ResourceNotFound", "Index idx")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{'Create':{" + Index + ",'KeySchema':[sk:HASH]}}]",
@@ -87,7 +87,7 @@ public sealed partial class TableValidationTests
     }
 
     [Theory]
-    [InlineData("""{"format":3}""", "Upgrade this node")]
+    [InlineData("""{"format":4}""", "Upgrade this node")]
     [InlineData("""{"format":1,"keys":[]}""", "malformed")]
     [InlineData("[", "malformed")]
     public void An_unreadable_definition_is_reported(string stored, string message)

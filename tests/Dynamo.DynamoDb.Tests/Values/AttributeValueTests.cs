@@ -114,7 +114,7 @@ public sealed class AttributeValueTests
         Assert.Throws<InvalidDataException>(() => Decoded(Item.Empty.With("a", setOfDocuments)));
 
         static Item Decoded(Item item) =>
-            StoredItem.Decode(StoredItem.Encode(new("orders", "1", new("a", AttributeType.S), null), item));
+            StoredItem.Decode(StoredItem.Encode(new("orders", "1", new("a", AttributeType.S), null), item))!;
 
         Item Nested(int levels) => Item.Empty.With("a", Enumerable.Range(1, levels - 1).Aggregate(
             AttributeValue.Null,

@@ -35,29 +35,13 @@ internal static class CopiedSettings
     /// <summary>Returns the target's definition with the source's settings, as UpdateTable would leave it.</summary>
     public static TableDefinition Apply(TableDefinition source, TableDefinition target)
     {
-        // The target's items lack the terms of a new index, so it gets a new id and the target backfills it.
-        var lastId = target.LastIndexId;
-        var indexes = new List<IndexDefinition>();
-        foreach (var index in source.Indexes)
+        var changed = target.WithIndexesOf(source) with
         {
-            indexes.Add(target.FindIndex(index.Name) is { } existing && SchemaOf(existing) == SchemaOf(index)
-                ? existing with { Throughput = index.Throughput }
-                : index with { Id = ++lastId, IsBackfilling = true });
-        }
-
-        var timeToLive = source.TimeToLive is not { } ttl ? null
-            : ttl.Attribute == target.TimeToLive?.Attribute ? target.TimeToLive
-            : ttl with { IndexId = ++lastId };
-        return target with
-        {
-            Indexes = [.. indexes],
-            TimeToLive = timeToLive,
-            LastIndexId = lastId,
-            SchemaVersion = target.SchemaVersion + 1,
             IsDeletionProtected = source.IsDeletionProtected,
             Tags = source.Tags,
             Settings = source.Settings,
         };
+        return changed.Following(target);
     }
 
     private static SortedDictionary<string, string> Describe(TableDefinition table)

@@ -26,7 +26,8 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
 
     /// <summary>Returns the value in a response, or null if the key is absent or could not be read.</summary>
     public static Sibling? ValueOf(ReadResponse response) =>
-        response is { Status: ReadStatus.Found, Record.Siblings: [{ IsTombstone: false } value] } ? value : null;
+        response is { Status: ReadStatus.Found, Record.Siblings: [{ IsTombstone: false } value] }
+        && !StoredItem.IsMarker(value.Value) ? value : null;
 
     /// <summary>Returns the item in a response, or null if the key is absent or could not be read.</summary>
     /// <exception cref="CommandFailure">The value is not an item.</exception>

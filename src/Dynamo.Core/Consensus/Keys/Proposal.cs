@@ -35,7 +35,8 @@ internal static class Proposal
         var (changer, written) = FindAdopted(queue, ConsistentRow.LastWriteOf(latest, self));
         var backlog = changes;
         if (changer is null && record.Intent is null && queue.Find(p =>
-            p.Operation.IsChange && p.Operation.IsSatisfiedBy(current) && !backlog.Blocks(p.Operation)) is { } next)
+            p.Operation.IsChange && p.Operation.IsSatisfiedBy(current, record)
+            && !backlog.Blocks(p.Operation)) is { } next)
         {
             var operation = next.Operation;
             var expiresAt = operation.Ttl is { } ttl ? (now + ttl).Microseconds : 0;
@@ -125,7 +126,7 @@ internal static class Proposal
             return (operation.Intent?.Attempt == intent.Attempt ? CallStatus.Done : CallStatus.Locked, header);
         }
 
-        if (operation.IsSatisfiedBy(current))
+        if (operation.IsSatisfiedBy(current, record))
             return record.Changes.Blocks(operation) ? (CallStatus.Backlogged, Record.Empty) : null;
         return (
             current is null ? CallStatus.FailedOnAbsentKey : CallStatus.FailedOnExistingKey,

@@ -50,11 +50,13 @@ internal sealed record ConsistentOperation(
         new(isCommitted ? OperationKind.Apply : OperationKind.Discard) { Intent = new Intent(intent.Id, intent.Attempt) };
 
     /// <summary>Returns whether the condition holds for the current value, which is null if there is none.</summary>
-    public bool IsSatisfiedBy(Sibling? current) => Condition switch
+    /// <param name="current">The value.</param>
+    /// <param name="record">The key's record, whose tombstone a context can name too.</param>
+    public bool IsSatisfiedBy(Sibling? current, Record? record = null) => Condition switch
     {
         WriteCondition.Absent => current is null,
         WriteCondition.Exists => current is not null,
-        WriteCondition.Unchanged => current is not null && current.Dot.Counter == (ulong)Version,
+        WriteCondition.Unchanged => (current ?? record?.Siblings.FirstOrDefault())?.Dot.Counter == (ulong)Version,
         _ => true,
     };
 }

@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+using Dynamo.Telemetry;
+
+namespace Dynamo.Cli.Http;
+
+/// <summary>Calls the operations on the replicas of global tables, through a node's HTTP port.</summary>
+internal sealed class ReplicaClient(NodeClient node)
+{
+    private const int ParallelTables = 16;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Returns the given tables, or all if none is given.</summary>
+    public async Task<string[]> Tables(string[]? named, CancellationToken cancel) => named is [_, ..]
+        ? [.. named.Distinct()]
+        : [.. (await node.Json("/admin/tables", cancel))["tables"]!.AsArray().Select(static t => (string)t!["name"]!)];
+
+    /// <summary>Returns the state of a table's replication, or null if it has no replica.</summary>
+    public Task<ReplicationSummary?> Describe(string table, CancellationToken cancel) =>
+        Call<ReplicationSummary>("DescribeReplicas", table, [], cancel);
+
+    /// <summary>Removes a table's replica in a region by force. Returns whether there was one.</summary>
+    public Task<bool> Remove(string table, string region, CancellationToken cancel) =>
+        Call<bool>("RemoveReplica", table, new() { ["RegionName"] = region }, cancel);
+
+    /// <summary>Makes a detached replica independent. Returns whether it was detached.</summary>
+    public Task<bool> Promote(string table, CancellationToken cancel) =>
+        Call<bool>("PromoteReplica", table, [], cancel);
+
+    /// <summary>Waits until the peers of some tables have every earlier write, or until the timeout.</summary>
+    public async Task<TableBarrier[]> Wait(string[] tables, TimeSpan timeout, CancellationToken cancel)
+    {
+        var (results, clock) = (new TableBarrier[tables.Length], Stopwatch.StartNew());
+        var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelTables, CancellationToken = cancel };
+        await Parallel.ForAsync(0, tables.Length, options, async (i, token) =>
+            results[i] = await Wait(tables[i], () => clock.Elapsed >= timeout, token));
+        return results;
+    }
+
+    private async Task<TableBarrier> Wait(string table, Func<bool> isLate, CancellationToken cancel)
+    {
+        for (ReplicaBarrier? barrier = null; ; await Task.Delay(PollInterval, cancel))
+        {
+            try
+            {
+                var previous = barrier;
+                barrier = await Call<ReplicaBarrier>(
+                    "AwaitReplicas", table, new() { ["Barrier"] = JsonNode.Parse(TableCodec.Serialize(barrier)) }, cancel);
+                if (previous?.Regions.Except(barrier?.Regions ?? []).FirstOrDefault() is { } removed)
+                    return new(table, previous.Regions, [$"The replica in {removed} was removed during the wait."]);
+                if (barrier is null) return new(table, [], []);
+                if (barrier.Pending.IsEmpty || isLate()) return new(table, barrier.Regions, barrier.Pending);
+            }
+            catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unavailable or ExitCode.Failure)
+            {
+                if (failure.ExitCode == ExitCode.Failure || isLate()) return new(table, [], [failure.Message]);
+            }
+        }
+    }
+
+    private async Task<T?> Call<T>(string operation, string table, JsonObject request, CancellationToken cancel)
+    {
+        request["TableName"] = table;
+        using var response = await node.CallTables(ApiOperation.ReplicationPrefix + operation, request, cancel);
+        if (!response.Headers.Contains("x-amzn-RequestId")) await response.EnsureSuccess(cancel);
+        var json = JsonElement.Parse(await response.Content.ReadAsByteArrayAsync(cancel));
+        if (json.TryGetProperty("Result", out var result))
+            return result.ValueKind == JsonValueKind.Null ? default : TableCodec.Deserialize<T>(result);
+
+        // A node that lacks these operations cannot have a global table.
+        var code = JsonInput.Member(json, "__type")?.ToString().Split('#')[^1];
+        if (code == "UnknownOperationException") return default;
+        throw new CommandFailure(
+            (int)response.StatusCode >= 500 || code == "ThrottlingException" ? ExitCode.Unavailable : ExitCode.Failure,
+            TerminalText.Escape(JsonInput.Member(json, "message")?.ToString() ?? $"{json}"));
+    }
+}
+
+/// <summary>The result of waiting for the peers of one table. Both lists are empty if it has no replica.</summary>
+/// <param name="Table">The table's name.</param>
+/// <param name="Regions">The regions of its peers.</param>
+/// <param name="Pending">The reasons why the table is not verified.</param>
+internal sealed record TableBarrier(string Table, IReadOnlyList<string> Regions, IReadOnlyList<string> Pending);

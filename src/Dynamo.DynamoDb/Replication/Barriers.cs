@@ -1,0 +1,41 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Waits until one replica has every version that another held at the start.</summary>
+internal static class Barriers
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100), MaxPause = TimeSpan.FromSeconds(2);
+
+    /// <summary>Waits until some peers have the local replica's versions.</summary>
+    public static async Task BarrierTo(this LocalReplica local, IEnumerable<Replica> peers, CancellationToken cancel)
+    {
+        var ends = await local.Drain().ConfigureAwait(false);
+        foreach (var peer in peers)
+        {
+            await Await(local, peer, ends, async () => (await local.Sync(peer).ConfigureAwait(false)).Cursor, cancel)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits until the local replica has the versions of some peers.</summary>
+    public static async Task BarrierFrom(this LocalReplica local, IEnumerable<Replica> peers, CancellationToken cancel)
+    {
+        foreach (var peer in peers)
+        {
+            var report = await local.Sync(peer, drains: true).ConfigureAwait(false);
+            await Await(local, peer, report.Ends, () => local.ReadCursor(peer.Id), cancel).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task Await(
+        LocalReplica local, Replica peer, IReadOnlyList<long> ends, Func<Task<ReplicaCursor?>> read,
+        CancellationToken cancel)
+    {
+        for (var pause = FirstPause; (await read().ConfigureAwait(false))?.HasReached(ends) != true;)
+        {
+            if (!(await local.Get().ConfigureAwait(false)).Replicas!.Follows(peer.Id))
+                throw ApiException.Unavailable($"The replica in {peer.Region} has been removed.");
+            await Task.Delay(pause, local.Service.Time, cancel).ConfigureAwait(false);
+            if (pause < MaxPause) pause *= 1.5;
+        }
+    }
+}

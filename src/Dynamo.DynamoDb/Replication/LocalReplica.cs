@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Access to a replica's stored state and to its peers. Failures throw <see cref="ApiException"/>.</summary>
+/// <param name="service">The node's services.</param>
+/// <param name="table">A definition of the replica. Only its name and ids are used.</param>
+internal sealed class LocalReplica(DynamoDbService service, TableDefinition table)
+{
+    /// <summary>The code of the error for a replica that has been deleted or detached.</summary>
+    public const string GoneCode = "ReplicaNotFoundException";
+
+    public DynamoDbService Service => service;
+
+    public SweepStore Store { get; } = new(service.Node);
+
+    public TableLog Log => new(Store, table);
+
+    public ulong Id => table.Replicas!.Self;
+
+    /// <summary>Returns the key of a replica's cursor for a peer, or with its own id, of its status.</summary>
+    public static Key KeyOf(ulong replica, ulong peer) =>
+        Key.OfSorted(TableType.Name, "replication", $"{replica:x16}", $"{peer:x16}");
+
+    /// <summary>Decodes a cursor or a status, or returns null if the key has none.</summary>
+    public static T? Decode<T>(Found? found)
+        where T : class =>
+        found is null ? null : TableCodec.Deserialize<T>(Encoding.UTF8.GetString(found.Siblings[0].Value!.Body.Span));
+
+    /// <summary>Returns the error for a replica that does not exist.</summary>
+    public static ApiException Gone(string table, string region) => new(
+        GoneCode,
+        $"The region {region} does not have this replica of {table}. Check its endpoints, or if the replica is lost, "
+        + $"run 'dynamo replica remove {region} --force'.");
+
+    /// <summary>Reads the current definition, and verifies that no loss of data has preceded this call.</summary>
+    public async Task<TableDefinition> Read()
+    {
+        var read = Require(await service.Catalog.Read(table.Name).ConfigureAwait(false));
+        return Require(await service.Histories.Renew(read).ConfigureAwait(false));
+    }
+
+    /// <summary>Returns the cached definition.</summary>
+    public async ValueTask<TableDefinition> Get() =>
+        Require(await service.Catalog.TryGet(table.Name).ConfigureAwait(false));
+
+    /// <summary>Changes the replicas atomically, and returns the definition.</summary>
+    public async Task<TableDefinition> Change(Func<ReplicaSet, ReplicaSet> change) => Require(await service.Catalog
+        .TryChange(table, current => current with { Replicas = change(Require(current).Replicas!) })
+        .ConfigureAwait(false));
+
+    public Task<Found?> ReadCursorRow(ulong peer) => Store.Read(KeyOf(Id, peer));
+
+    public async Task<ReplicaCursor?> ReadCursor(ulong peer) =>
+        Decode<ReplicaCursor>(await ReadCursorRow(peer).ConfigureAwait(false));
+
+    /// <summary>Returns the ends of the log once it has every change that committed before this call.</summary>
+    public async Task<ImmutableArray<long>> Drain() =>
+        [.. (await Log.Drain().ConfigureAwait(false)).Ends.Select(static end => end.Page)];
+
+    public Task<T> Call<T>(Replica peer, PeerRequest request) => service.Region.Call<T>(
+        table.Name, request with { Ids = new ReplicaIds(table.Replicas!.Id, Id, peer.Id) });
+
+    /// <summary>Exchanges the lists of replicas and the settings with a peer, and returns its report.</summary>
+    public async Task<ReplicaReport> Sync(Replica peer, bool drains = false)
+    {
+        var own = ReplicaReport.Of(await Read().ConfigureAwait(false));
+        var report = await Call<ReplicaReport>(peer, new SyncRequest(peer.Region, own, drains)).ConfigureAwait(false);
+        await Merge(report).ConfigureAwait(false);
+        return report;
+    }
+
+    /// <summary>Adopts the members and the newer settings that a peer has reported.</summary>
+    public async Task Merge(ReplicaReport report)
+    {
+        var remote = report.Replicas;
+        var merged = await Change(set => set.Merge(remote)).ConfigureAwait(false);
+        if (!IsOutdated(merged)) return;
+        var now = service.Time.GetUtcNow();
+        await service.Histories.Change(merged, drains: true, (current, ends) => IsOutdated(Require(current))
+            ? report.Settings.ApplyTo(current, now, ends) with
+            {
+                Replicas = current.Replicas! with { SettingsVersion = remote.SettingsVersion },
+            }
+            : current).ConfigureAwait(false);
+        service.Sweeper.Wake();
+
+        bool IsOutdated(TableDefinition local) =>
+            local.Replicas!.Follows(remote.Self) && remote.SettingsVersion.Beats(local.Replicas.SettingsVersion);
+    }
+
+    private TableDefinition Require(TableDefinition? current) => current switch
+    {
+        not { IsDeleting: false, Replicas: not null } => throw Gone(table.Name, table.Region),
+        { Replicas.Self: var self } when self != Id => throw Gone(table.Name, table.Region),
+        { Replicas.Detached: { } reason } => throw new ApiException(
+            GoneCode,
+            $"The replica of {table.Name} in {table.Region} is detached, because {reason}. "
+            + $"Run 'dynamo replica remove {table.Region} --force' in a region that stays."),
+        _ => current,
+    };
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>A call from one region to another about a table. Regions upgrade separately, so only add members.</summary>
+/// <param name="To">The region that the caller means to reach.</param>
+internal abstract record PeerRequest(string To)
+{
+    /// <summary>The ids of the global table, of the calling replica and of the called one, where they exist.</summary>
+    public ReplicaIds? Ids { get; init; }
+}
+
+/// <inheritdoc cref="PeerRequest.Ids"/>
+internal sealed record ReplicaIds(ulong Table, ulong Caller, ulong Target);
+
+/// <summary>Checks that a region can be called, and that it can call some others.</summary>
+/// <param name="To">The region.</param>
+/// <param name="Onward">The other regions.</param>
+/// <param name="IsTarget">Whether the table's name must be free in the region.</param>
+internal sealed record ProbeRequest(string To, ImmutableArray<string> Onward, bool IsTarget) : PeerRequest(To);
+
+/// <summary>Creates a replica. The response is its <see cref="ReplicaReport"/>.</summary>
+internal sealed record JoinRequest(string To, ReplicaReport Caller) : PeerRequest(To);
+
+/// <summary>Exchanges reports. The response is the peer's <see cref="ReplicaReport"/>, after it has merged.</summary>
+internal sealed record SyncRequest(string To, ReplicaReport Caller, bool Drains) : PeerRequest(To);
+
+/// <summary>Reads the changes after a cursor. The response is a <see cref="ChangeBatch"/>.</summary>
+/// <param name="To">The region.</param>
+/// <param name="Cursor">The cursor, or null to start with a copy.</param>
+/// <param name="Process">The <see cref="ChangeBatch.Process"/> that has just returned the cursor, or 0.</param>
+internal sealed record PullRequest(string To, ReplicaCursor? Cursor, ulong Process) : PeerRequest(To);
+
+/// <summary>Runs a call of the DynamoDB API on a replica. The response is a string with its JSON.</summary>
+internal sealed record ForwardRequest(string To, string Operation, string Json) : PeerRequest(To);
+
+/// <summary>The state that a replica reports to a peer.</summary>
+internal sealed record ReplicaReport(ReplicaSet Replicas, SharedSettings Settings)
+{
+    /// <summary>The replica's cursor in the peer's log, or null.</summary>
+    public ReplicaCursor? Cursor { get; init; }
+
+    /// <summary>The ends of the replica's log after a drain, if one was requested.</summary>
+    public ImmutableArray<long> Ends { get; init; } = [];
+
+    /// <summary>The age of the replica's oldest change that the peer has not confirmed, or null if unknown.</summary>
+    public double? LagSeconds { get; init; }
+
+    public static ReplicaReport Of(TableDefinition table) => new(table.Replicas!, SharedSettings.Of(table));
+}
+
+/// <summary>The part of a peer's changes that a replica has applied.</summary>
+/// <param name="Shards">The position in each shard of the peer's log.</param>
+/// <param name="Copy">The position of the unfinished copy of the peer's items, or null.</param>
+internal sealed record ReplicaCursor(ImmutableArray<ShardPosition> Shards, CopyPosition? Copy)
+{
+    /// <summary>Returns whether the replica has every change before the given ends of the log.</summary>
+    public bool HasReached(IReadOnlyList<long> ends) => Copy is null && ends.Count == Shards.Length
+        && Shards.Zip(ends).All(static pair => pair.First.Page >= pair.Second);
+}
+
+/// <summary>The number of the next page of a shard, and the digest of the previous one, or 0 if unknown.</summary>
+internal sealed record ShardPosition(long Page, ulong Digest);
+
+/// <summary>The serialized form of a <see cref="ScanCursor"/>.</summary>
+internal sealed record CopyPosition(int Partition, ReadOnlyMemory<byte> After);
+
+/// <summary>The response to a <see cref="PullRequest"/>.</summary>
+/// <param name="Images">The highest version of each changed key.</param>
+/// <param name="Next">The cursor after them.</param>
+/// <param name="HasMore">Whether further changes are ready.</param>
+/// <param name="Process">A random id of the process that responds.</param>
+internal sealed record ChangeBatch(ImmutableArray<ItemImage> Images, ReplicaCursor Next, bool HasMore, ulong Process);
+
+/// <summary>The name of a key, and its item or marker as it is stored, without index terms.</summary>
+internal sealed record ItemImage(ReadOnlyMemory<byte> Name, ReadOnlyMemory<byte> Payload)
+{
+    public Value Value() => new() { Body = Payload };
+
+    public Stamp Stamp() => StoredItem.StampOf(Value());
+}

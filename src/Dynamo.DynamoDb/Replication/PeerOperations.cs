@@ -1,0 +1,122 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Serves the calls of other regions. Each needs the administer permission for its table.</summary>
+internal static class PeerOperations
+{
+    public static IReadOnlyList<ApiOperation> All { get; } =
+    [
+        Of<ProbeRequest, bool>("Probe", Probe),
+        Of<JoinRequest, ReplicaReport>("Join", Join),
+        Of<SyncRequest, ReplicaReport>("Sync", Sync),
+        Of<PullRequest, ChangeBatch>("Pull", Pull),
+        Of<ForwardRequest, string>("Forward", Forward),
+    ];
+
+    /// <summary>Returns the operation that serves a request.</summary>
+    public static ApiOperation For(PeerRequest request) =>
+        All[request switch { ProbeRequest => 0, JoinRequest => 1, SyncRequest => 2, PullRequest => 3, _ => 4 }];
+
+    /// <summary>Throws unless every node of the cluster can read the items of a global table.</summary>
+    public static void RequireLevel(DynamoDbService service)
+    {
+        if (service.Node.View()?.FormatLevel >= ReplicaSet.Level) return;
+        throw ApiException.Validation(
+            $"Global tables need protocol level {ReplicaSet.Level}. Upgrade every node of {service.Region.Name} to "
+            + "version 0.7.0 or later.");
+    }
+
+    private static ApiOperation Of<TRequest, TResult>(string name, Func<ApiCall, string, TRequest, Task<TResult>> serve)
+        where TRequest : PeerRequest => ApiOperation.OfReplication(name, Right.Administer, async call =>
+    {
+        var table = call.Request.TableName();
+        var json = call.Request.RequiredMap("Request");
+        call.Request.ThrowIfInvalid();
+        var request = Region.Parse<TRequest>(json);
+        if (request.To != call.Service.Region.Name)
+            throw ApiException.Validation(
+                $"The endpoint belongs to the region {call.Service.Region.Name}, not {request.To}. "
+                + "Correct dynamo.dynamodb.region there, or the peer's name and endpoints here.");
+        RequireLevel(call.Service);
+        call.Response.WriteResult(await serve(call, table, request).ConfigureAwait(false));
+    });
+
+    private static async Task<bool> Probe(ApiCall call, string name, ProbeRequest request)
+    {
+        if (request.IsTarget && await call.Catalog.Read(name).ConfigureAwait(false) is { } existing)
+            throw NameTaken(existing);
+        foreach (var region in request.Onward.Take(ReplicaSet.MaxReplicas))
+            await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false)).ConfigureAwait(false);
+        return true;
+    }
+
+    // The new replica announces itself to the others, so no list names a replica that was never created.
+    private static async Task<ReplicaReport> Join(ApiCall call, string name, JoinRequest request)
+    {
+        var (remote, settings) = request.Caller;
+        await TableOperations.CreateType(call).ConfigureAwait(false);
+        var self = new Replica(TableRuntime.NextUInt64(), request.To, ReplicaState.Joining);
+        var table = settings.NewTable(name) with
+        {
+            CreatedAt = call.Time.GetUtcNow(),
+            Replicas = remote.With([self]) with { Self = self.Id, IsStamped = true },
+        };
+        table = await call.Service.Histories.Begin(table, settings.ViewType).ConfigureAwait(false);
+        await call.Catalog.Create(table).ConfigureAwait(false);
+        call.Sweeper.Wake();
+        return ReplicaReport.Of(table);
+    }
+
+    private static async Task<ReplicaReport> Sync(ApiCall call, string name, SyncRequest request)
+    {
+        var local = Open(call, name, await call.Catalog.Read(name).ConfigureAwait(false), request);
+        var caller = request.Ids!.Caller;
+        await local.Merge(request.Caller).ConfigureAwait(false);
+        var ends = request.Drains ? await local.Drain().ConfigureAwait(false) : [];
+        var cursor = await local.ReadCursor(caller).ConfigureAwait(false);
+        var table = await local.Read().ConfigureAwait(false);
+        var status = await ReplicaStatus.Read(local.Store, table.Replicas!).ConfigureAwait(false);
+        var lag = status?.Of(caller)?.LagSeconds();
+        return ReplicaReport.Of(table) with { Ends = ends, Cursor = cursor, LagSeconds = lag };
+    }
+
+    private static async Task<ChangeBatch> Pull(ApiCall call, string name, PullRequest request)
+    {
+        var local = Open(call, name, await call.Catalog.TryGet(name).ConfigureAwait(false), request);
+        return await new ChangeSource(local, request).Read().ConfigureAwait(false);
+    }
+
+    private static async Task<string> Forward(ApiCall call, string name, ForwardRequest request)
+    {
+        var local = Open(call, name, await call.Catalog.Read(name).ConfigureAwait(false), request);
+        if (!(await local.Read().ConfigureAwait(false)).Replicas!.Follows(request.Ids!.Caller))
+            throw ApiException.Validation("The calling replica has been removed from the global table.");
+        var operation = ApiOperation.All.FirstOrDefault(known => known.Name == request.Operation)
+            ?? throw ApiOperation.Unknown(request.Operation);
+        using var json = RequestJson.Parse(Encoding.UTF8.GetBytes(request.Json));
+        using var response = new ResponseBody();
+        var forwarded = new RequestReader(json.RootElement) { Authorization = call.Request.Authorization };
+        await call.Service.Run(operation, forwarded, response.Json).ConfigureAwait(false);
+        return Encoding.UTF8.GetString(response.Complete().Span);
+    }
+
+    private static LocalReplica Open(ApiCall call, string name, TableDefinition? table, PeerRequest request) =>
+        table?.Replicas is { } set && request.Ids is { } ids && (set.Id, set.Self) == (ids.Table, ids.Target)
+            ? new LocalReplica(call.Service, table)
+            : throw LocalReplica.Gone(name, request.To);
+
+    // Terraform retries the first error, and would take "already exists" in the second for its own replica.
+    private static ApiException NameTaken(TableDefinition table) => table.Status != "ACTIVE"
+        ? ApiException.ResourceInUse($"The table {table.Name} is being created or deleted.")
+        : ApiException.Validation(
+            $"Another table has the name {table.Name}. A new replica starts empty, so delete that table first.");
+
+    /// <summary>Writes the only member of the response to an operation on replicas.</summary>
+    public static void WriteResult<T>(this Utf8JsonWriter json, T result)
+    {
+        json.WritePropertyName("Result");
+        json.WriteRawValue(TableCodec.Serialize(result), skipInputValidation: true);
+    }
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using Dynamo.Telemetry;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The stored measurements of a replica, for operators and for trimming. No safety rule uses them.</summary>
+/// <param name="At">The time at which they were stored.</param>
+/// <param name="Peers">The progress of each peer.</param>
+/// <param name="Markers">See <see cref="MarkerRemoval.Pending"/>.</param>
+/// <param name="Error">The error that holds up the replica's creation or deletion, or null.</param>
+internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatus> Peers, int Markers, string? Error)
+{
+    private static readonly TimeSpan MaxRetention = TimeSpan.FromHours(24), StaleAfter = TimeSpan.FromMinutes(1);
+
+    public static Key KeyOf(ReplicaSet set) => LocalReplica.KeyOf(set.Self, set.Self);
+
+    public static async Task<ReplicaStatus?> Read(SweepStore store, ReplicaSet set) =>
+        LocalReplica.Decode<ReplicaStatus>(await store.Read(KeyOf(set)).ConfigureAwait(false));
+
+    /// <summary>Returns the age up to which the peers need a table's log. A peer that misses a page copies.</summary>
+    public static async Task<TimeSpan> RetentionOf(SweepStore store, TableDefinition table, DateTimeOffset now)
+    {
+        if (table.Replicas is not { Detached: null } set || set.Peers() is not [_, ..] peers) return TimeSpan.Zero;
+        var status = await Read(store, set).ConfigureAwait(false);
+        var age = peers.Max(peer =>
+            status?.Of(peer.Id) is { } known ? now - (known.BehindSince ?? known.At) + StaleAfter : MaxRetention);
+        return age < MaxRetention ? age : MaxRetention;
+    }
+
+    /// <summary>Returns the state of a table's replication, or null if it has no replica elsewhere.</summary>
+    public static async Task<ReplicationSummary?> Summarize(SweepStore store, TableDefinition table, DateTimeOffset now)
+    {
+        if (table.Replicas is not { } set) return null;
+        var local = set.Local();
+        if (set.Detached is not null) return new(local.Region, "DETACHED", 0, table.WhyReadOnly(), []);
+        if (set.Peers().Count == 0) return null;
+        ReplicaStatus? status = null;
+        string? error;
+        try
+        {
+            status = await Read(store, set).ConfigureAwait(false);
+            error = status is null ? "Replication has not started. Every node needs dynamo.dynamodb.peers."
+                : now - status.At > StaleAfter
+                    ? $"No node has reported since {status.At:u}. Every node needs dynamo.dynamodb.peers."
+                : status.Error;
+        }
+        catch (ApiException failure)
+        {
+            error = $"The status cannot be read. {failure.Message}";
+        }
+
+        var peers = set.Peers().OrderBy(static peer => peer.Region, StringComparer.Ordinal).Select(peer =>
+            status?.Of(peer.Id)?.Summarize(peer, store.Node.Ring.PartitionCount) ?? new(peer.Region, peer.Status()));
+        return new(local.Region, local.Status(), status?.Markers ?? 0, error, [.. peers]);
+    }
+
+    public PeerStatus? Of(ulong peer) => Peers.FirstOrDefault(known => known.Id == peer);
+}
+
+/// <summary>The progress of a peer in the local replica's log.</summary>
+/// <param name="Id">The peer's id.</param>
+/// <param name="At">The time of the measurement.</param>
+internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
+{
+    /// <summary>The cursor that the peer has last confirmed, or null.</summary>
+    public ReplicaCursor? Cursor { get; init; }
+
+    public DateTimeOffset? ContactAt { get; init; }
+
+    /// <summary>The time of the oldest published change that the peer lacks, or null if it lacks none.</summary>
+    public DateTimeOffset? BehindSince { get; init; }
+
+    public long BytesBehind { get; init; }
+
+    /// <summary>The lag of the opposite direction, as the peer has reported it, or null.</summary>
+    public double? InboundLagSeconds { get; init; }
+
+    public string? Error { get; init; }
+
+    public double LagSeconds() => Math.Max(0, (At - (BehindSince ?? At)).TotalSeconds);
+
+    /// <summary>Exchanges reports with a peer, and measures its lag even if that fails.</summary>
+    public async Task<PeerStatus> Refresh(LocalReplica local, Replica peer)
+    {
+        PeerStatus next;
+        try
+        {
+            var report = await local.Sync(peer).ConfigureAwait(false);
+            var now = local.Service.Time.GetUtcNow();
+            next = this with { Cursor = report.Cursor, InboundLagSeconds = report.LagSeconds, ContactAt = now };
+            next = next with { Error = null };
+        }
+        catch (ApiException error)
+        {
+            next = this with { InboundLagSeconds = null, Error = error.Message };
+        }
+
+        return await next.Measure(local.Log, local.Service.Time.GetUtcNow()).ConfigureAwait(false);
+    }
+
+    public PeerSummary Summarize(Replica peer, int partitions) => new(peer.Region, peer.Status())
+    {
+        LagSeconds = LagSeconds(),
+        InboundLagSeconds = InboundLagSeconds,
+        BytesBehind = BytesBehind,
+        CopyProgress = Cursor is null ? 0 : Cursor.Copy?.Partition / (double)partitions,
+        LastContact = ContactAt,
+        Error = Error,
+    };
+
+    private async Task<PeerStatus> Measure(TableLog log, DateTimeOffset now)
+    {
+        var extent = await log.ReadExtent().ConfigureAwait(false);
+        List<DateTimeOffset?> oldest = [Cursor is { Copy: null } ? null : BehindSince ?? now];
+        var bytes = 0L;
+        foreach (var (shard, (at, start, end)) in (Cursor?.Shards ?? []).Zip(extent.Starts, extent.Ends).Index())
+        {
+            if (at.Page >= end.Page) continue;
+            bytes += (end.Bytes - start.Bytes) / Math.Max(1, end.Page - start.Page) * (end.Page - at.Page);
+            oldest.Add((await log.Read(shard, at.Page, 1).ConfigureAwait(false)).Pages is [var page]
+                ? DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(page.Entries[0].Change.Time)
+                : BehindSince ?? now);
+        }
+
+        return this with { At = now, BehindSince = oldest.Min(), BytesBehind = bytes };
+    }
+}

@@ -1,0 +1,112 @@
+using System.Diagnostics;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>A run of the regions profile: a global table in three clusters, with faults in and between them.</summary>
+internal sealed class RegionRun
+{
+    private const long Duration = 30 * Second;
+
+    private readonly SimulationEnvironment _environment;
+    private readonly TableCluster[] _regions = new TableCluster[3];
+    private readonly ConsistentCluster[] _faults;
+    private readonly RunJournal _journal = new();
+    private readonly RegionNetwork _network;
+    private readonly RegionClients _clients;
+    private readonly RegionOperator _operator;
+
+    private RegionRun(SimulationEnvironment environment, RegionHooks hooks, TextWriter? output)
+    {
+        _environment = environment;
+        var random = new Prng(environment.Seed ^ 0x6E610);
+        var large = random.Below(_regions.Length);
+        foreach (var (i, name) in ((string[])["east", "west", "south"]).Index())
+        {
+            // A single node has no internal faults, so its markers are removed quickly, which races need.
+            var own = environment with { Seed = random.Next() };
+            if (i != large && random.Chance(0.85)) own = own with { Nodes = 1, Newcomers = 0, Faults = [] };
+            _regions[i] = new TableCluster(own, hooks, output, name, i == 0 ? null : First)
+            {
+                RemoveMarkersEvery = TimeSpan.FromSeconds(random.Chance(0.6) ? 0.5 : 6),
+            };
+        }
+
+        _faults = [.. _regions.Select(static region => new ConsistentCluster(region.Simulator))];
+        _network = new RegionNetwork(_regions, hooks);
+        _clients = new RegionClients(First, _journal);
+        _operator = new RegionOperator(_regions, _network, _clients, _journal);
+    }
+
+    private TableCluster First => _regions[0];
+
+    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
+    {
+        foreach (var line in environment.Describe()) output?.WriteLine(line);
+        var hooks = (RegionHooks?)mutant ?? new RegionHooks();
+        return SimulatedRuntime.OnOwnThread(() => new RegionRun(environment, hooks, output).Run());
+    }
+
+    private SimulationReport Run()
+    {
+        var clock = Stopwatch.StartNew();
+        string? crash = null, livenessViolation = null;
+        try
+        {
+            var checker = new RegionChecker(_clients, _journal);
+            livenessViolation = Start(0) ?? RunFaults() ?? First.AwaitTasks() ?? Await("convergence", checker.Run)
+                ?? Await("ending a replica", _operator.EndOneReplica) ?? Await("convergence of the rest", checker.Run);
+        }
+        catch (Exception error)
+        {
+            crash = error.ToString();
+        }
+
+        foreach (var region in _regions)
+            _journal.Report(ConsensusInvariants.Name, region.Simulator.Invariants?.FirstViolation);
+        return new SimulationReport
+        {
+            Environment = _environment,
+            Crash = First.Runtime.Escape ?? crash,
+            NotLive = livenessViolation,
+            Verdict = _journal.Verdict,
+            Situations = _journal.Situations,
+            Acknowledged = _clients.Acknowledged,
+            VirtualTime = TimeSpan.FromMicroseconds(First.Now),
+            WallTime = clock.Elapsed,
+            Events = _regions.Sum(static region => region.Simulator.Events),
+            Hash = First.Simulator.Trace.Hash,
+        };
+    }
+
+    // Each phase returns the liveness violation, or null. The faults of all regions start after the preparation.
+    private string? Start(int region) => region == _regions.Length
+        ? Await("the first replica", _operator.Prepare)
+        : _regions[region].Simulator.Network.WithoutFaults(() => _faults[region].Start(() => Start(region + 1)));
+
+    private string? RunFaults()
+    {
+        _network.FaultRate = First.Random.Chance(0.5) ? 0.02 : 0.002;
+        for (var i = 0; i < _environment.Operations / 2; i++) StartWithin(Duration, "a client", _clients.RunOne);
+        for (var i = 0; i < _environment.Operations / 5; i++) StartWithin(Duration, "a fault", _operator.Disturb);
+        StartWithin(Duration / 4, "the third replica", _operator.AddThirdUnderFaults);
+        First.Simulator.Run(Duration);
+        var lastPauseEnd = _regions.SelectMany(static region => region.Simulator.Nodes).Max(node => node.PausedUntil);
+        _network.FaultRate = 0;
+        foreach (var region in _regions) region.ClockOffset = TimeSpan.Zero;
+        foreach (var faults in _faults) faults.HealAll();
+        return _faults.Select(faults => faults.AwaitRing(lastPauseEnd) ?? faults.AwaitGroups())
+            .FirstOrDefault(static violation => violation is not null);
+    }
+
+    private void StartWithin(long limit, string name, Func<Task> task) => First.Start(name, async () =>
+    {
+        await First.Delay(First.Random.Below((int)limit));
+        await task();
+    });
+
+    private string? Await(string name, Func<Task> task)
+    {
+        First.Start(name, task);
+        return First.AwaitTasks();
+    }
+}
