@@ -33,7 +33,7 @@ internal sealed record SharedSettings(string Definition, string? ViewType)
         table = ApplyTo(table);
         if (table.History!.EnabledStream()?.ViewType == ViewType) return table;
         table = table with { History = table.History.WithoutStream(now, ends) };
-        return ViewType is null ? table : new StreamRequest(IsEnabled: true, ViewType).ApplyTo(table, now, ends);
+        return ViewType is null ? table : new StreamRequest(IsEnabled: true, ViewType).Enable(table, now, ends);
     }
 
     private TableDefinition ApplyTo(TableDefinition table)
