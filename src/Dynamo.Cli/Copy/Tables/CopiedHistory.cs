@@ -13,7 +13,7 @@ internal static class CopiedHistory
     public static TableHistory? Begin(string? viewType, int recoveryDays)
     {
         if (viewType is null && recoveryDays == 0) return null;
-        var log = TableHistory.NewLog();
+        var log = TableHistory.NewLog(nodes: 1);
         var history = new TableHistory(log, Generation: 0)
         {
             RecoveryDays = recoveryDays,
