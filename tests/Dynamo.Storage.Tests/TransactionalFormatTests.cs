@@ -48,6 +48,28 @@ public sealed class TransactionalFormatTests : IDisposable
     }
 
     [Theory]
+    [InlineData(10, true, true)]
+    [InlineData(10, false, true)]
+    [InlineData(10, true, false)]
+    [InlineData(200_000, true, true)]
+    [InlineData(200_000, true, false)]
+    public void The_terms_of_an_intent_stay_only_if_it_is_applied(int bytes, bool isIndexed, bool isApplied)
+    {
+        var range = new IndexRange(Sorted.Bucket, IndexedValue.Field, new byte[] { 7 }, new byte[] { 7 });
+        var absent = ConsistentRow.RecordOf(new Sibling(ConsistentRow.DotOf(16), 1, null));
+        var next = new Sibling(ConsistentRow.DotOf(40), 2, IndexedValue.Create([[7]], new byte[bytes]));
+        var intent = new Intent(32, 7, new TransactionToken("t").RecordKey("type"), 16, next) { IsIndexed = isIndexed };
+        using (var engine = SqliteEngine.Open(_data.Options))
+            engine.Store(Put(Sorted, Stored(1) with { Record = absent.WithIntent(intent) }));
+
+        using var reopened = SqliteEngine.Open(_data.Options);
+        Assert.Equal(isIndexed ? 1 : 0, reopened.ScanIndex(range, 2).Count);
+        Assert.True(Assert.Single(reopened.ScanKeys(P0, Sorted.Bucket, null, 2)).IsDeleted);
+        reopened.Store(Put(Sorted, Stored(1) with { Record = isApplied ? ConsistentRow.RecordOf(next) : absent }));
+        Assert.Equal(isApplied ? 1 : 0, ((INodeStore)reopened).ScanTerms(range, 2).Count);
+    }
+
+    [Theory]
     [InlineData(10, false)]
     [InlineData(10, true)]
     [InlineData(200_000, true)]

@@ -47,15 +47,14 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
 
     private Task<bool> Probe(string item, long value)
     {
-        var moving = _fault.IsResize ? KnownLimits.MovingGroups : null;
         return cluster.Random.Below(8) switch
         {
             0 => Check("GetItem", _table.Get(item), IsAvailable(item)),
             1 => Check("PutItem", _table.Put(item, value), IsAvailable(item)),
             2 => Check("UpdateItem", _table.Update(item, value), IsAvailable(item)),
-            3 => Check("Query", _table.Query(item), IsAvailable(item), moving),
-            4 => Check("Query", _table.QueryIndex(ItemNames.GroupOf(value)), AreAllAvailable, moving),
-            5 => Check("Scan", _table.Scan(), AreAllAvailable, moving),
+            3 => Check("Query", _table.Query(item), IsAvailable(item)),
+            4 => Check("Query", _table.QueryIndex(ItemNames.GroupOf(value)), AreAllAvailable),
+            5 => Check("Scan", _table.Scan(), AreAllAvailable),
             6 => Check("DescribeTable", _table.Table(), hasGroups: true),
             _ => Transact(value),
         };
@@ -70,7 +69,7 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
     }
 
     // Sends a call if it has to succeed, and returns whether it did.
-    private async Task<bool> Check(string operation, object request, bool hasGroups, string? knownLimit = null)
+    private async Task<bool> Check(string operation, object request, bool hasGroups)
     {
         if (!hasGroups || !HasMajority(Ring.PartitionOf(TableType.CatalogKey(_table.TableName)))) return false;
         var (node, began) = (cluster.Pick(_nodes), cluster.Now);
@@ -79,8 +78,7 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
         if (response.IsOk) return true;
         var message = $"With {_fault}, {operation} at {node.Name} "
             + $"({began / 1e6:F6} to {cluster.Now / 1e6:F6} s) returned {response}";
-        if (knownLimit is null) journal.Report(Name, message);
-        else journal.Expected.Add(new Finding(knownLimit, message));
+        journal.Report(Name, message);
         return false;
     }
 
@@ -89,7 +87,7 @@ internal sealed class AvailabilityProbe(TableCluster cluster, RunJournal journal
 
     private bool HasMajority(PartitionId partition)
     {
-        var owners = Ring.PreferenceList(partition, TableType.Properties.NVal);
+        var owners = GroupOwners.Of(Ring, TableType.Name, TableType.Properties.NVal, partition, GroupOwners.Level);
         return 2 * _fault.Down.Count(node => owners.Contains(node.Name)) < owners.Length;
     }
 }
