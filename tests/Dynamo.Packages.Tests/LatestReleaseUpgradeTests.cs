@@ -12,9 +12,9 @@ namespace Dynamo.Packages.Tests;
 [Collection(PackageFixture.Collection)]
 public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
-    private const int Nodes = UpgradedCluster.Nodes;
+    private const int Nodes = 5;
     private static readonly string Bucket = BucketName.Of("accounts", "upgrade");
-    private readonly UpgradedCluster _cluster = new(outside.Folder, output, servesTables: true);
+    private readonly UpgradedCluster _cluster = new(outside.Folder, output, Nodes, servesTables: true);
     private readonly ConcurrentDictionary<string, byte> _created = new(), _watched = new();
     private readonly List<long> _revisions = [];
     private int _unknownIncrements;
@@ -39,6 +39,7 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         for (var node = 0; node < Nodes; node++)
         {
             await WaitForWrites();
+            if (node == 0) await tables.PauseConsumer();
 
             // One node is killed, so that the new version also recovers the old one's redo log.
             if (node != 1 && !OperatingSystem.IsWindows()) Assert.Equal(0, await _cluster.Terminate(node));
@@ -57,6 +58,10 @@ public sealed class LatestReleaseUpgradeTests(PackageFixture outside, ITestOutpu
         }
 
         await Eventually("the cluster uses the new protocol level", UsesNewestLevel);
+
+        // The new level gives the catalog two more voters, also under load.
+        await WaitForWrites();
+        await outside.Run(outside.Tool, "wait", "safe-to-stop", "--url", _cluster.Url(0, "/").ToString());
         await WaitForWrites();
         await stopWrites.CancelAsync();
         await Task.WhenAll(writes, tableWrites);

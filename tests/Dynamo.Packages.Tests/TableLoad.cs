@@ -12,7 +12,7 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
 {
     private const string Total = "orders", Hits = "hits";
     private readonly SdkConnections _nodes = new(new SocketsHttpHandler(), urls);
-    private readonly StreamMirror _mirror = new();
+    private readonly StreamMirror _mirror = new(), _paused = new();
     private readonly ConcurrentDictionary<long, RegisterOutcome> _orders = new(), _hits = new();
 
     /// <summary>The number of transactions that each node has acknowledged.</summary>
@@ -41,9 +41,19 @@ internal sealed class TableLoad(IEnumerable<string> urls) : IDisposable
         await Task.WhenAll([_mirror.Run(_nodes.Count, seed: 1, stop), .. writers]);
     }
 
+    /// <summary>Lets a second consumer read some records, and keep only its checkpoints until the end.</summary>
+    public async Task PauseConsumer()
+    {
+        await _paused.Open(_nodes, CancellationToken.None);
+        await Eventually("the consumer has a checkpoint", _paused.ReadAndRestart);
+    }
+
     /// <summary>Checks that the stream has had each change of the table once, in its item's order.</summary>
-    public async Task VerifyStream(Action<string> log) =>
-        Assert.Empty(await _mirror.Finish(() => Scan(0, null), log, CancellationToken.None));
+    public async Task VerifyStream(Action<string> log)
+    {
+        foreach (var consumer in (StreamMirror[])[_mirror, _paused])
+            Assert.Empty(await consumer.Finish(() => Scan(0, null), log, CancellationToken.None));
+    }
 
     public async Task Verify()
     {

@@ -11,8 +11,8 @@ namespace Dynamo.Packages.Tests;
 [Collection(PackageFixture.Collection)]
 public sealed class UpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
-    private const int Nodes = UpgradedCluster.Nodes;
-    private readonly UpgradedCluster _cluster = new(outside.Folder, output);
+    private const int Nodes = 3;
+    private readonly UpgradedCluster _cluster = new(outside.Folder, output, Nodes);
     private readonly ConcurrentDictionary<int, byte> _acknowledged = new();
     private int _tried, _counted;
 

@@ -5,14 +5,14 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Packages.Tests;
 
-/// <summary>Three node processes on loopback, each of which can be started with any version.</summary>
-internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, bool servesTables = false) : IDisposable
+/// <summary>Node processes on loopback, each of which can be started with any version.</summary>
+internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, int size, bool servesTables = false)
+    : IDisposable
 {
-    public const int Nodes = 3;
-    private readonly LaunchedProcess?[] _nodes = new LaunchedProcess?[Nodes];
+    private readonly LaunchedProcess?[] _nodes = new LaunchedProcess?[size];
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly int _port = FreePorts.NextRow(Nodes);
-    private readonly int[] _tablePorts = FreePorts.Next(Nodes);
+    private readonly int _port = FreePorts.NextRow(size);
+    private readonly int[] _tablePorts = FreePorts.Next(size);
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(30) };
 
@@ -25,7 +25,7 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, b
     /// <summary>Starts a node on its data directory, after killing its process if that is still running.</summary>
     public void Start(int node, string program)
     {
-        var members = Enumerable.Range(0, Nodes).Select(i => $"\"node{i + 1}@{RemoteAddressOf(i)}\"");
+        var members = Enumerable.Range(0, size).Select(i => $"\"node{i + 1}@{RemoteAddressOf(i)}\"");
         var arguments = LaunchedProcess.NodeArguments(
             $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
             $"dynamo.storage.folder={FolderOf(node)}",
@@ -38,7 +38,7 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, b
     /// <summary>Kills every node, and deletes its data directory.</summary>
     public void Wipe()
     {
-        for (var node = 0; node < Nodes; node++)
+        for (var node = 0; node < size; node++)
         {
             _nodes[node]?.Dispose();
             _nodes[node] = null;
@@ -53,11 +53,11 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, b
     {
         try
         {
-            for (var node = 0; node < Nodes; node++)
+            for (var node = 0; node < size; node++)
             {
                 using var status = JsonDocument.Parse(await Http.GetStringAsync(Url(node, "/admin/cluster")));
                 var members = status.RootElement.GetProperty("members").EnumerateArray();
-                if (members.Count(static m => m.GetProperty("reachable").GetBoolean()) < Nodes) return false;
+                if (members.Count(static m => m.GetProperty("reachable").GetBoolean()) < size) return false;
             }
 
             return true;

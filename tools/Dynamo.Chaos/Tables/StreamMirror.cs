@@ -36,6 +36,18 @@ internal sealed class StreamMirror
         }
     }));
 
+    /// <summary>Reads a batch of each shard and drops its iterator. Returns whether any record has arrived.</summary>
+    public async Task<bool> ReadAndRestart()
+    {
+        foreach (var shard in _shards)
+        {
+            await Advance(shard, 0);
+            shard.Restart();
+        }
+
+        return _records > 0;
+    }
+
     /// <summary>Reads on until the mirror equals the idle table, and returns the violations.</summary>
     public async Task<IReadOnlyList<string>> Finish(
         Func<Task<List<SdkItem>>> readTable, Action<string> log, CancellationToken cancel)
