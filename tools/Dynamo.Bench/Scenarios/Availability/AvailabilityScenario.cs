@@ -63,7 +63,12 @@ internal static class AvailabilityScenario
         foreach (var name in env.Events)
         {
             await events.WhenSafeToStop();
-            if (name == Join) await events.StageJoin();
+            if (name == Join)
+            {
+                await events.StageJoin();
+                load.AddNode();
+            }
+
             (int ExitCode, TimeSpan Duration) commit = default;
             Func<Task>? action = name switch
             {

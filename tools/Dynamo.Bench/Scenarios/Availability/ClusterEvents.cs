@@ -41,10 +41,16 @@ internal sealed class ClusterEvents(BenchEnvironment env, NodeFleet fleet, Balan
             async () => await fleet.Get(node, "/admin/cluster", cancel) is not null
                 && await Tool("cluster", "join", Testbed.NameOf(node)) == 0,
             "the new node's join has not been staged", cancel);
-        load.AddNode();
     }
 
-    /// <summary>Commits the staged join, and waits until it is complete even if the command gives up.</summary>
+    /// <summary>Stages the departure of the node that has joined last.</summary>
+    public async Task StageLeave()
+    {
+        if (await Tool("cluster", "leave", Testbed.NameOf(--_members)) is not 0 and var exitCode)
+            throw new BenchException($"dynamo cluster leave exited with {exitCode}; the logs are in {env.Logs}.");
+    }
+
+    /// <summary>Commits the staged change, and waits until it is complete even if the command gives up.</summary>
     public async Task<(int ExitCode, TimeSpan Duration)> Commit()
     {
         var began = Stopwatch.GetTimestamp();

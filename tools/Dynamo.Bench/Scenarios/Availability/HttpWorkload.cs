@@ -89,6 +89,13 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     public HttpRequestMessage Scan(Uri node) =>
         Call(node, "Scan", $$"""{"TableName":"{{Name}}","TotalSegments":8,"Segment":{{Random.Shared.Next(8)}} }""");
 
+    /// <summary>Returns a Query for an item, or for the first ten items with its index key.</summary>
+    public HttpRequestMessage Query(Uri node, int item, bool usesIndex) => Call(node, "Query", $$"""
+        { "TableName":"{{Name}}", {{(usesIndex ? "\"IndexName\":\"by-group\"," : "")}} "Limit":10,
+          "KeyConditionExpression":"#k = :v", "ExpressionAttributeNames":{"#k":"{{(usesIndex ? "group" : "pk")}}"},
+          "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? $"g{item % 1000}" : $"k{item}")}}"} } }
+        """);
+
     public HttpRequestMessage CreateTable(Uri node, string name = Table) => Call(node, "CreateTable", $$"""
         { "TableName":"{{name}}", "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
           "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}], {{(HasFeatures ? Index : "")}}

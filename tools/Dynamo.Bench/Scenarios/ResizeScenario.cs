@@ -1,0 +1,94 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Processes;
+using Dynamo.Bench.Scenarios.Availability;
+
+namespace Dynamo.Bench.Scenarios;
+
+/// <summary>Measures a table's calls, without retries, while the cluster doubles in one commit and halves again.</summary>
+internal static class ResizeScenario
+{
+    private const string Grow = "grow", Shrink = "shrink";
+    private const int DefaultItems = 60_000, PerSecond = 100;
+
+    private static readonly TableWorkload Table = new(hasStream: false) { HasFeatures = true };
+
+    private static readonly (string Name, Func<Uri, int, HttpRequestMessage> Request, bool IsRead)[] Kinds =
+    [
+        ("gets", Table.Get, true),
+        ("puts", Table.Put, false),
+        ("queries", static (node, item) => Table.Query(node, item, usesIndex: false), true),
+        ("index queries", static (node, item) => Table.Query(node, item, usesIndex: true), true),
+    ];
+
+    public static Scenario Scenario { get; } =
+        new("resize", false, "gets, puts and queries while three nodes become six, and then three again", Round)
+        {
+            Schedule = new(Rounds: 1, Turns: 1, Seconds: 3, WarmUp: 10),
+        };
+
+    public static IEnumerable<Limit> Limits =>
+        from change in (string[])[Grow, Shrink]
+        from kind in Kinds
+        select new Limit($"{change} {kind.Name}", EventRecord.P999, 1_000);
+
+    private static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var (members, items) = (env.Nodes, env.Peers.Keys ?? DefaultItems);
+        await using var fleet = await NodeFleet.Start(
+            env with { ServesDynamoDb = true }, members, env.Engine, cancel, more: members);
+        var nodes = Enumerable.Range(0, members).Select(node => new Uri(fleet.DynamoDbUrlOf(node))).ToArray();
+        await using var setup = new BalancedLoad(Table, nodes, items);
+        await Table.Create(setup, nodes[0], cancel);
+        await setup.Fill(members, cancel);
+        var events = new ClusterEvents(env, fleet, setup, cancel);
+        for (var i = 0; i < members; i++) await events.StageJoin();
+        await Measure(nodes, items, Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel), cancel);
+        foreach (var change in (string[])[Grow, Shrink])
+        {
+            for (var i = 0; i < members && change == Shrink; i++) await events.StageLeave();
+            var began = Stopwatch.GetTimestamp();
+            foreach (var (record, kind) in (await Measure(nodes, items, Commit(), cancel)).Zip(Kinds))
+            {
+                await record.Save(env.Logs, $"{change} {kind.Name}", cancel);
+                yield return record.ToSample($"{change} {kind.Name}");
+            }
+
+            yield return new Sample(change, ("seconds", Stopwatch.GetElapsedTime(began).TotalSeconds - env.Seconds));
+            fleet.CheckAlive();
+        }
+
+        async Task Commit()
+        {
+            if (await events.Commit() is { ExitCode: not 0 and var exitCode })
+                throw new BenchException($"dynamo cluster commit exited with {exitCode}; the logs are in {env.Logs}.");
+            await Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel);
+        }
+    }
+
+    // Sends the kinds of requests in turn, and measures each from the time at which it was due.
+    private static async Task<EventRecord[]> Measure(Uri[] nodes, int items, Task until, CancellationToken cancel)
+    {
+        using var http = BalancedLoad.Client(timeoutSeconds: 30);
+        var (records, sent) = (Array.ConvertAll(Kinds, static _ => new EventRecord()), new List<Task>());
+        for (var due = Stopwatch.GetTimestamp(); !until.IsCompleted; due += Stopwatch.Frequency / PerSecond)
+        {
+            while (Stopwatch.GetTimestamp() < due) await Task.Delay(2, cancel);
+            sent.Add(Send(sent.Count % Kinds.Length, due));
+        }
+
+        await Task.WhenAll([until, .. sent]);
+        return records;
+
+        async Task Send(int kind, long due)
+        {
+            records[kind].Begin();
+            var (lag, now) = (Stopwatch.GetElapsedTime(due), DateTime.UtcNow);
+            var request = Kinds[kind].Request(nodes[Random.Shared.Next(nodes.Length)], Random.Shared.Next(items));
+            var error = await BalancedLoad.Send(http, request, Kinds[kind].IsRead ? HttpWorkload.HasItem : null);
+            records[kind].End(new RequestOutcome(now - lag, lag, Stopwatch.GetElapsedTime(due), error));
+        }
+    }
+}
