@@ -27,9 +27,9 @@ internal static class WaitCommand
         """;
 
     private const string StopDetails = """
-        It is safe to stop a node, or to replace its disk, when every other member is up and has its data, and no
-        membership change is in progress. Without NODE, that must hold for every node. The result covers one node: do
-        not stop two on the strength of one check.
+        It is safe to stop a node, or to replace its disk, when every member that shares data with it is up and has its
+        data, and no membership change is in progress. Without NODE, that must hold for every node. The result covers
+        one node: do not stop two on the strength of one check.
 
         It is never safe for buckets with one replica, or consistent types with fewer than three. With --allow-downtime
         these are ignored. Their keys are then unavailable while the node is down, and lost if its disk is replaced.

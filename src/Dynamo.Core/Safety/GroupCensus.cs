@@ -24,6 +24,12 @@ internal sealed class GroupCensus
     /// <summary>Whether enough voters have confirmed that they serve requests.</summary>
     public bool HasMajority => Latest.Nodes.Count(IsHeldBy) >= Latest.Majority;
 
+    /// <summary>Whether the responding members serve requests, although some may still be copying.</summary>
+    public bool ServesWhileSyncing => Latest is { Epoch: > 0, IsForced: false }
+        && Latest.Voters.Count(voter => !_unknown.Contains(voter.Node)
+            && RoleOf(voter) is GroupRole.Active or GroupRole.Syncing) >= Latest.Majority
+        && (Latest.Nodes.Any(IsHeldBy) || Latest.Sources.Except(_unknown).Count(IsSource) >= Latest.SourcesNeeded);
+
     /// <summary>Whether the group cannot regain a majority, even if the unknown members return intact.</summary>
     public bool IsLost
     {

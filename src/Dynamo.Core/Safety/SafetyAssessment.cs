@@ -50,9 +50,13 @@ internal sealed class SafetyAssessment(ClusterView view, ImmutableArray<NodeId> 
             return;
         }
 
-        _outages.Add(new GroupOutage(
-            type.Name, partition, [.. group.Latest.Nodes.Where(Unknown.Contains)],
-            group.Latest.Majority - group.Latest.Nodes.Count(group.IsHeldBy)));
+        if (!group.ServesWhileSyncing)
+        {
+            _outages.Add(new GroupOutage(
+                type.Name, partition, [.. group.Latest.Nodes.Where(Unknown.Contains)],
+                group.Latest.Majority - group.Latest.Nodes.Count(group.IsHeldBy)));
+        }
+
         if (isLost) _removedVoters.UnionWith(group.Latest.Nodes.Union(group.Latest.Sources).Intersect(view.Departed));
 
         // Without a majority's word, a member that has not responded may know a later configuration. A loss is then

@@ -27,7 +27,7 @@ internal sealed record SafetyReport(
     /// <summary>The only initial member if it could not report whether it has contacts, otherwise none.</summary>
     public NodeId UncheckedFounder { get; init; }
 
-    /// <summary>The groups that have no active majority.</summary>
+    /// <summary>The groups that cannot serve requests.</summary>
     public ImmutableArray<GroupOutage> Outages { get; init; } = [];
 
     public override bool IsSuccess => true;

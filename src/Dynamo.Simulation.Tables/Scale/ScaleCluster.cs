@@ -87,10 +87,11 @@ internal sealed class ScaleCluster
             Require(_cluster.AwaitTasks());
         }
 
-        // Every node's idle sweep does the same work, and a hundred of them would send tens of millions of messages.
+        // Every node's idle sweep does the same work, which for many tables takes too long to simulate on all.
+        var sweeping = _tables.Length == 1 ? load.Length : SweepingNodes;
         Simulator.Run(QuietSeconds * Second);
-        foreach (var node in Simulator.Nodes.Take(SweepingNodes)) ((TableProcess)node.Layer!).StartSweep();
-        var sweep = (((double)Count(SweepSeconds).Sum() / SweepSeconds) - quiet) / SweepingNodes;
+        foreach (var node in Simulator.Nodes.Take(sweeping)) ((TableProcess)node.Layer!).StartSweep();
+        var sweep = (((double)Count(SweepSeconds).Sum() / SweepSeconds) - quiet) / sweeping;
         Require(_cluster.Runtime.Escape);
         return new ScaleResult(
             load.Length, _tables.Length, perRequest, (quiet / load.Length) + sweep, (double)load.Max() / load.Sum(),

@@ -28,8 +28,8 @@ internal sealed class ScaleExperiment(ulong seed)
                 $"{ScaleCluster.RequestsPerKind} requests of each kind, {ScaleCluster.RequestsPerSecond} per second, "
                     + "go to random nodes and to the tables in turn.",
                 "Messages between nodes are counted before batching, and without those of failure detection.",
-                $"The idle sweep runs on {ScaleCluster.SweepingNodes} nodes for {ScaleCluster.SweepSeconds} s, "
-                    + "and counts for every node.",
+                $"The idle sweep runs for {ScaleCluster.SweepSeconds} s. With several tables, it runs on "
+                    + $"{ScaleCluster.SweepingNodes} nodes and counts for every node.",
                 $"Figures are for {string.Join(" / ", Nodes)} nodes.",
             ],
             Columns = ["nodes", "tables", .. kinds, "idle_per_node_second", "busiest_share"],

@@ -272,6 +272,7 @@ public sealed class PlantedBug
         new("drain-without-intents", FaultProfile.Streams,
             "a drain does not apply committed intents",
             static _ => new DrainWithoutIntents()),
+        .. SpillMutant.All,
         new("restore-without-closure", FaultProfile.Streams,
             "a restore undoes only the changes after its cut",
             static _ => new RestoreWithoutClosure()),

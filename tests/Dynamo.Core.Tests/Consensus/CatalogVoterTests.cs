@@ -60,6 +60,18 @@ public sealed class CatalogVoterTests
         Assert.Equal(5, VotersOf(cluster).Count);
     }
 
+    [Fact]
+    public void Backups_cover_the_catalog_only_with_three_of_its_voters()
+    {
+        var cluster = Start(GroupOwners.Level);
+
+        var backups = VotersOf(cluster).ConvertAll(node =>
+            new BackedUpVoter(new Voter(node, cluster.Machine(node).View!.VoterId), StateAt(cluster, node)));
+
+        Assert.False(GroupCoverage.IsComplete(backups[..2]));
+        Assert.True(GroupCoverage.IsComplete(backups[2..]));
+    }
+
     private static VirtualCluster Start(int level)
     {
         var cluster = new VirtualCluster(6, 1, 8, NodeSettings.Standard with { FormatLevel = level });
@@ -71,10 +83,12 @@ public sealed class CatalogVoterTests
         return cluster;
     }
 
-    private static List<NodeId> VotersOf(VirtualCluster cluster)
+    private static List<NodeId> VotersOf(VirtualCluster cluster) =>
+        [.. StateAt(cluster, cluster.Owners(Definition)[0]).Report.Configuration.Nodes];
+
+    private static GroupState StateAt(VirtualCluster cluster, NodeId node)
     {
         var name = ConsistentType.GroupCell(TableType.Name, GroupOwners.CatalogPartition(cluster.Ring));
-        var state = GroupState.Decode(cluster.Store(cluster.Owners(Definition)[0]).Cell(name)!.Value.Span)!;
-        return [.. state.Report.Configuration.Nodes];
+        return GroupState.Decode(cluster.Store(node).Cell(name)!.Value.Span)!;
     }
 }

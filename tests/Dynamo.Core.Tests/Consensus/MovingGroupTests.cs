@@ -27,6 +27,7 @@ public sealed class MovingGroupTests
 
         void AssertServed()
         {
+            Assert.Empty(Assert.IsType<SafetyReport>(c.Cluster.Execute(added[0], new SafetyRequest())).Outages);
             Assert.Equal(items, table.Scan(added[0]));
             Assert.Equal(items, table.Query(added[1]));
             Assert.Equal(items, Partitions(c).SelectMany(p => table.Query(added[2], partition: p)!).Order());
@@ -35,9 +36,12 @@ public sealed class MovingGroupTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_former_voter_supplies_the_keys_that_the_only_remaining_source_has_missed(bool usesIndex)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_former_voter_supplies_the_keys_that_the_only_remaining_source_has_missed(
+        bool usesIndex, bool hasPlantedBug)
     {
         var c = new ConsistentCluster();
         var table = new TableClient(c);
@@ -52,7 +56,22 @@ public sealed class MovingGroupTests
         c.Run(10);
 
         Assert.Contains(Enumerable.Range(0, 24), i => !c.RowAt(behind, table.KeyOf(i)).Exists);
-        Assert.Equal(items, usesIndex ? table.Query(added) : table.Scan(added));
+        if (hasPlantedBug) c.Cluster.Wire = TrustNewVoter;
+        var read = usesIndex ? table.Query(behind) : table.Scan(behind);
+        Assert.Equal(!hasPlantedBug, items.SequenceEqual(read!));
+
+        // The new voter passes for one that has all keys, so the reader does not wait for the former one.
+        bool TrustNewVoter(NodeId from, NodeId to, Message message)
+        {
+            Message? forged = message switch
+            {
+                RangeCheckReply check => check with { Coverage = RowCoverage.Complete },
+                TermsReply poll => poll with { States = [.. poll.States.Select(s => s with { IsActive = true })] },
+                _ => null,
+            };
+            if (forged is not null && from == added) c.Cluster.SendInstead(from, to, forged);
+            return forged is null && !IsPageRequest(message);
+        }
     }
 
     [Fact]

@@ -17,11 +17,12 @@ internal static class CapacityScenario
 {
     private const int DiskRate = 400, ItemsPerNode = 1_000, InFlightPerNode = 8, PutPercent = 10;
 
-    private static readonly int[] Sizes = [3, 6, 12];
-    private static readonly string[] TinyCaches = ["dynamo.storage.row-cache=256KiB", "dynamo.storage.cache=128KiB"];
+    private static readonly int[] Sizes = [3, 12];
+    private static readonly string[] Settings =
+        ["dynamo.node.warm-up-timeout=0s", "dynamo.storage.row-cache=256KiB", "dynamo.storage.cache=128KiB"];
 
     public static Scenario Scenario { get; } =
-        new("capacity", false, $"a table on 3, 6 and 12 nodes, with disks of {DiskRate} operations a second", Round)
+        new("capacity", false, $"a table on 3 and 12 nodes, with disks of {DiskRate} operations a second", Round)
         {
             SkipReason = SlowDisk.SkipReason,
 
@@ -36,7 +37,7 @@ internal static class CapacityScenario
     private static async IAsyncEnumerable<Sample> Round(
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var own = env with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. TinyCaches] };
+        var own = env with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. Settings] };
         List<double> rates = [];
         foreach (var size in Sizes)
         {
