@@ -72,6 +72,19 @@ public sealed class TableGrowthTests
         Assert.Equal((Items, 0), (items.Count, writes));
     });
 
+    [Fact]
+    public void Messages_per_request_grow_by_less_than_a_quarter_from_25_to_100_nodes()
+    {
+        var report = new ScaleExperiment(1) { Nodes = [25, 100], Tables = [1] }.Run();
+
+        Assert.True(report.Holds, report.Sentence);
+        Assert.All(["get", "put", "update", "query"], column =>
+        {
+            var figures = report.Rows.Select(row => row[report.Columns.IndexOf(column)]).Select(double.Parse).ToList();
+            Assert.InRange(figures[1], 1, 1.25 * figures[0]);
+        });
+    }
+
     private static Requests Item(int number) => Table with { Number = number % Items };
 
     private async Task CallUntilSettled(IReadOnlyList<SimulatedNode> nodes)
