@@ -6,7 +6,7 @@ using Dynamo.Bench.Scenarios.Availability;
 
 namespace Dynamo.Bench.Scenarios;
 
-/// <summary>Measures a table's calls, without retries, while the cluster doubles in one commit and halves again.</summary>
+/// <summary>Measures a table's calls, without retries, while the cluster doubles and halves again.</summary>
 internal static class ResizeScenario
 {
     private const string Grow = "grow", Shrink = "shrink";

@@ -1,6 +1,6 @@
 namespace Dynamo.Core;
 
-/// <summary>An active voter's proof that no other voter has a higher ballot for any row that it has inherited.</summary>
+/// <summary>An active voter's proof that no other voter has a higher ballot for any of its inherited rows.</summary>
 /// <remarks>
 /// A row is inherited if it was accepted in an earlier epoch. Active voters copy nothing, so the proof holds for the
 /// rest of the epoch. If a majority has such a row, every round therefore starts from it, and a read may return it.

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Dynamo.Core;
 
-/// <summary>Divides a group's move into steps, in each of which a majority of the voters already has the rows.</summary>
+/// <summary>Divides a group's move into steps, in each of which a majority of the voters has the rows.</summary>
 internal static class MoveSteps
 {
     /// <summary>The protocol level from which coordinators find voters that are not owners.</summary>
