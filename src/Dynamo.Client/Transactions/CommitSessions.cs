@@ -18,18 +18,27 @@ internal interface ICommitTokens : IDisposable
 /// <remarks>A session reuses one transaction record, which saves consensus rounds and leaves fewer rows.</remarks>
 internal sealed class CommitSessions
 {
+    // The nodes finish the record of an idle session after three seconds, which aborts an attempt that overlaps it.
+    private const int MaxIdleMilliseconds = 2_000;
+
     // Tokens are scoped to a type. The most recently used session comes first, because its node still has it cached.
     private readonly ConcurrentDictionary<string, ConcurrentStack<Session>> _idle = new(StringComparer.Ordinal);
 
     /// <summary>Takes a session for the exclusive use of one call. Disposing it returns it to the pool.</summary>
-    public ICommitTokens Rent(string type) =>
-        _idle.TryGetValue(type, out var idle) && idle.TryPop(out var session) ? session : new Session(this, type);
+    public ICommitTokens Rent(string type)
+    {
+        while (_idle.TryGetValue(type, out var idle) && idle.TryPop(out var session))
+            if (Environment.TickCount64 - session.ReturnedAt < MaxIdleMilliseconds) return session;
+        return new Session(this, type);
+    }
 
     private sealed class Session(CommitSessions pool, string type) : ICommitTokens
     {
         private readonly string _name = Guid.NewGuid().ToString("N");
         private long _sequence;
         private bool _isSettled;
+
+        public long ReturnedAt { get; private set; }
 
         public TransactionToken Next()
         {
@@ -42,6 +51,7 @@ internal sealed class CommitSessions
         // A session with an unsettled attempt is dropped, because that attempt may still be running.
         public void Dispose()
         {
+            ReturnedAt = Environment.TickCount64;
             if (_isSettled) pool._idle.GetOrAdd(type, static _ => new()).Push(this);
         }
     }
