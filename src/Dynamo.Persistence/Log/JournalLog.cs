@@ -12,6 +12,7 @@ internal sealed class JournalLog(ItemStore items)
     private readonly string _bucket = Key.Of(items.Settings.Bucket, LogMarker.Key).Bucket;
     private readonly EntityQueue _queue = new();
     private volatile LogMarker? _current;
+    private ulong _assumed;
     private long _openedAt, _checksResumeAt;
     private (ulong Log, long BeganAt) _drained;
 
@@ -41,9 +42,21 @@ internal sealed class JournalLog(ItemStore items)
     /// </remarks>
     public async ValueTask<ulong> LogFor(Head head, Deadline deadline)
     {
-        var known = _current?.Log ?? 0;
+        var known = _current?.Log ?? Volatile.Read(ref _assumed);
         var isSettled = head.Log == 0 ? known != 0 || !items.Settings.GlobalQueries : head.Log == known;
-        return isSettled ? known : (await Open(deadline).ConfigureAwait(false))?.Log ?? 0;
+        if (isSettled) return known;
+        try
+        {
+            return (await Open(deadline).ConfigureAwait(false))?.Log ?? 0;
+        }
+        catch (DynamoPersistenceException fault) when (
+            fault.Fault == PersistenceFault.Unavailable && _current is null && !items.Settings.CausalOrder)
+        {
+            // A process that starts while the log is unavailable acts like one that has cached the marker earlier.
+            var assumed = head.Log != 0 ? head.Log : (await ReadMarker(deadline).ConfigureAwait(false))?.Log ?? 0;
+            Volatile.Write(ref _assumed, assumed);
+            return assumed;
+        }
     }
 
     /// <summary>Returns whether the marker names another log than the one in which a head was just created.</summary>
