@@ -194,6 +194,31 @@ groups:
         annotations:
           summary: "Changes on {{ $labels.instance }} have been unpublished for {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-change-log-behind
+      - alert: DynamoTableTaskFailing
+        # Every node reports the tasks of the whole cluster.
+        expr: max without (instance) (dynamo_dynamodb_tasks_failing) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.task }} task of a table keeps failing."
+          runbook: docs/operations/alerts.md#alert-table-task-failing
+      - alert: DynamoReplicaLag
+        expr: max without (instance) (dynamo_replica_lag_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The replica of {{ $labels.table }} in {{ $labels.region }} lags by {{ $value | humanizeDuration }}."
+          runbook: docs/operations/alerts.md#alert-replica-lag
+      - alert: DynamoReplicaFailing
+        expr: max without (instance) (dynamo_replica_errors) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replication of the global table {{ $labels.table }} is failing."
+          runbook: docs/operations/alerts.md#alert-replica-failing
       - alert: DynamoLinkBroken
         expr: dynamo_linked_cluster_well == 0
         for: 5m

@@ -191,7 +191,10 @@ public sealed record Metric(string Name, MetricKind Kind, string Unit, string He
 /// <summary>One value of a metric.</summary>
 /// <remarks><c>Of</c> is the value of the label, whose name is empty if the metric has a single sample.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Sample(double Value, string Label = "", string Of = "");
+public readonly record struct Sample(double Value, string Label = "", string Of = "")
+{
+    internal (string Name, string Value)? SecondLabel { get; init; }
+}
 
 /// <summary>One histogram of a family.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

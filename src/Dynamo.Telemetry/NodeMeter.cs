@@ -100,10 +100,12 @@ public static class NodeMeter
         {
             if (node.TryReadCached() is not { } reading) continue;
             foreach (var sample in metric.Read(reading))
-                yield return sample.Label.Length == 0
-                    ? new Measurement<double>(sample.Value, new("cluster", node.Cluster), new("node", node.Node))
-                    : new Measurement<double>(
-                        sample.Value, new("cluster", node.Cluster), new("node", node.Node), new(sample.Label, sample.Of));
+            {
+                List<KeyValuePair<string, object?>> tags = [new("cluster", node.Cluster), new("node", node.Node)];
+                if (sample.Label.Length > 0) tags.Add(new(sample.Label, sample.Of));
+                if (sample.SecondLabel is var (name, value)) tags.Add(new(name, value));
+                yield return new Measurement<double>(sample.Value, tags);
+            }
         }
     }
 }

@@ -105,7 +105,7 @@ internal sealed record TableSummary(
 /// <summary>A secondary index of a <see cref="TableSummary"/>.</summary>
 internal sealed record IndexSummary(string Name, bool IsLocal, bool IsBackfilling)
 {
-    /// <summary>"colocated", "converting" or "partitioned"; null if the index cannot be converted.</summary>
+    /// <summary>"colocated", "converting" or "partitioned". It applies only to a global index.</summary>
     public string? Kind { get; init; }
 
     /// <summary>The share of the items under the most frequent partition key, or null if no key is hot.</summary>

@@ -21,7 +21,34 @@ internal static class TableMetrics
             static history => history.HistoryBytes),
         PerHistory("dynamo_dynamodb_table_backup_bytes", "Size of a table's backups on each replica.",
             static history => history.BackupBytes),
+        PerKind("dynamo_dynamodb_tasks", "Background tasks of tables, by kind.", static _ => true),
+        PerKind("dynamo_dynamodb_tasks_failing", "Background tasks of tables that keep failing, by kind.",
+            static task => task.FailingSince is not null),
+        PerPeer("dynamo_replica_lag_seconds", "s", "Age of the oldest change that a region has not confirmed.",
+            static peer => peer.LagSeconds),
+        PerPeer("dynamo_replica_behind_bytes", "By", "Estimated size of the changes that a region has not confirmed.",
+            static peer => peer.BytesBehind),
+        PerPeer("dynamo_replica_last_contact_seconds", "s", "Time since a region last responded.",
+            static peer => (DateTimeOffset.UtcNow - peer.LastContact)?.TotalSeconds),
+        PerTable("dynamo_replica_errors", "", "Replicas of a global table, including the local one, with an error.",
+            static table => table.Replication?.Peers.Select(static peer => peer.Error).Append(table.Replication.Error)
+                .Count(static error => error is not null)),
+        PerTable("dynamo_replica_markers", "", "Markers of a global table's deleted items that await removal.",
+            static table => table.Replication?.Markers),
     ];
+
+    private static Metric PerPeer(string name, string unit, string help, Func<PeerSummary, double?> value) => new(
+        name, MetricKind.Gauge, unit, help,
+        node =>
+            from table in node.Tables?.Recent()?.Tables ?? []
+            from peer in table.Replication?.Peers ?? []
+            where value(peer) is not null
+            select new Sample(value(peer)!.Value, "table", table.Name) { SecondLabel = ("region", peer.Region) });
+
+    private static Metric PerKind(string name, string help, Func<TaskSummary, bool> counts) => new(
+        name, MetricKind.Gauge, "", help,
+        node => (node.Tables?.Recent()?.Tasks ?? []).GroupBy(static task => task.Kind)
+            .Select(tasks => new Sample(tasks.Count(counts), "task", tasks.Key)));
 
     private static Metric PerHistory(string name, string help, Func<HistorySummary, long> value) => new(
         name, MetricKind.Gauge, "By", help,

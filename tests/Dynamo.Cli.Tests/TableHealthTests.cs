@@ -105,6 +105,27 @@ public sealed class TableHealthTests
     }
 
     [Fact]
+    public void Replicas_need_action_if_they_fail_or_lag_after_their_copy()
+    {
+        var notes = new TableNotes(JsonNode.Parse("""
+            [{"name":"a","replication":{"peers":[{"region":"west","status":"ACTIVE","error":"west is unreachable."},
+              {"region":"north","status":"CREATING","lag_seconds":90,"copy_progress":0.5}]}},
+             {"name":"b","replication":{"peers":[{"region":"west","status":"ACTIVE","error":"west is unreachable."},
+              {"region":"north","status":"ACTIVE","lag_seconds":90}]}},
+             {"name":"c","replication":{"error":"It is detached.","peers":[]}}, {"name":"local"}]
+            """)!.AsArray(), null);
+
+        Assert.Contains("  a in north: creating, 50% copied, outbound lag 90.0 s, inbound lag unknown", notes.Lines());
+        Assert.Equal(
+            [
+                "Global table a and 1 more: west is unreachable. See 'dynamo replica'.",
+                "Global table b: north is more than 60 s behind. See 'dynamo replica'.",
+                "Global table c: It is detached. See 'dynamo replica'.",
+            ],
+            notes.Actions());
+    }
+
+    [Fact]
     public void Tasks_show_their_progress_and_only_a_lasting_failure_needs_action()
     {
         var notes = new TableNotes([], null)

@@ -3,17 +3,21 @@ using Dynamo.Embedded;
 
 namespace Dynamo.Http.Tests;
 
-/// <summary>A node without a DynamoDB port, whose tables are used through its HTTP port.</summary>
+/// <summary>A node, by default without a DynamoDB port, whose tables are used through its HTTP port.</summary>
 /// <remarks>In request bodies, a single quote stands for a double quote.</remarks>
 public sealed class TableCluster : IAsyncLifetime, IAsyncDisposable
 {
     private readonly HttpClient _http = new();
     private EmbeddedCluster _cluster = null!;
 
+    public EmbeddedCluster Cluster => _cluster;
+
     public EmbeddedMember Node => _cluster["node1"];
 
-    public async Task InitializeAsync() =>
-        _cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Nodes = 1, Partitions = 8, HttpPort = 0 });
+    public int? DynamoDbPort { get; init; }
+
+    public async Task InitializeAsync() => _cluster = await EmbeddedCluster.StartAsync(
+        new EmbeddedOptions { Nodes = 1, Partitions = 8, HttpPort = 0, DynamoDbPort = DynamoDbPort });
 
     public async Task DisposeAsync()
     {

@@ -63,9 +63,10 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     /// <summary>Returns the action that ends an outage.</summary>
     public IEnumerable<string> UrgentActions() => Outage is null ? [] : [$"{Outage["message"]} {Outage["remedy"]}"];
 
-    /// <summary>Returns the actions for failing tasks and damaged backups.</summary>
+    /// <summary>Returns the actions for global tables, failing tasks and damaged backups.</summary>
     public IEnumerable<string> Actions() =>
     [
+        .. ReplicaNotes.Actions(Tables).Take(MaxShown),
         .. TaskNotes.Failing(Tasks).Take(MaxShown),
         .. Each(DamagedBackups).Take(MaxShown).Select(static backup =>
             $"The backup {backup["name"]} of {backup["table"]} is damaged: {backup["damage"]}. Take a new one, "
@@ -79,6 +80,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
         var tables = Each(Tables).OrderByDescending(static table => (bool?)table["stream_delayed"]);
         foreach (var line in Section("DynamoDB tables", [.. tables.Select(Line)])
             .Concat(Section("Deleted tables", [.. Each(DeletedTables).Select(Line)]))
+            .Concat(Section("Replicas in other regions", [.. ReplicaNotes.Lines(Tables)]))
             .Concat(Section("Background tasks", [.. Each(Tasks).Select(TaskNotes.Line)])))
             yield return line;
     }

@@ -14,7 +14,7 @@ internal static class TaskNotes
         from task in TableNotes.Each(tasks)
         where task["failing_since"] is not null
         select $"The {task["kind"]} task of {task["table"]} has been failing since {Time(task["failing_since"]!)}: "
-            + $"{Error(task).TrimEnd('.')}. It resumes automatically once the cause is fixed.";
+            + $"{Error(task).TrimEnd('.')}. Fix the cause; see docs/operations/table-status.md.";
 
     private static IEnumerable<string> Describe(JsonNode task)
     {

@@ -67,15 +67,37 @@ internal static class TablesEndpoint
         if (table.Items is { } items) json.WriteNumber("items", items);
         if (table.Bytes is { } bytes) json.WriteNumber("bytes", bytes);
         if (history is { } sizes) WriteSizes(json, sizes);
+        if (table.Replication is { } replication) WriteReplication(json, replication);
         json.WriteString("ttl_attribute", table.TtlAttribute);
         json.WriteObjects("indexes", table.Indexes, index =>
         {
             json.WriteString("name", index.Name);
             json.WriteBoolean("local", index.IsLocal);
             json.WriteBoolean("backfilling", index.IsBackfilling);
-            if (index.Kind is { } kind) json.WriteString("kind", kind);
-            if (index.HotKeyShare is { } share) json.WriteNumber("hot_key_share", share);
+            if (index is { IsLocal: false, Kind: { } kind }) json.WriteString("kind", kind);
+            if (index is { IsLocal: false, HotKeyShare: { } share }) json.WriteNumber("hot_key_share", share);
         });
+    }
+
+    private static void WriteReplication(Utf8JsonWriter json, ReplicationSummary local)
+    {
+        json.WriteStartObject("replication");
+        json.WriteString("region", local.Region);
+        json.WriteString("status", local.Status);
+        json.WriteNumber("markers", local.Markers);
+        json.WriteString("error", local.Error);
+        json.WriteObjects("peers", local.Peers, peer =>
+        {
+            json.WriteString("region", peer.Region);
+            json.WriteString("status", peer.Status);
+            if (peer.LagSeconds is { } lag) json.WriteNumber("lag_seconds", lag);
+            if (peer.InboundLagSeconds is { } inbound) json.WriteNumber("inbound_lag_seconds", inbound);
+            if (peer.BytesBehind is { } bytes) json.WriteNumber("bytes_behind", bytes);
+            if (peer.CopyProgress is { } progress) json.WriteNumber("copy_progress", progress);
+            if (peer.LastContact is { } contact) json.WriteString("last_contact", contact.UtcDateTime);
+            json.WriteString("error", peer.Error);
+        });
+        json.WriteEndObject();
     }
 
     private static void WriteSizes(Utf8JsonWriter json, HistorySummary history)

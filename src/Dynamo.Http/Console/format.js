@@ -27,6 +27,8 @@ export const clock = (date) => date.toLocaleTimeString("en-GB");
 
 export const moment = (microseconds) => new Date(microseconds / 1000).toISOString().replace("T", " ").replace("Z", " UTC");
 
+export const utcTime = (iso) => `${iso.slice(0, 19).replace("T", " ")} UTC`;
+
 export function duration(seconds) {
   const [size, unit] = [[86400, "day"], [3600, "hour"], [60, "minute"]].find(([length]) => seconds >= 2 * length) ?? [1, "second"];
   return plural(Math.round(seconds / size), unit);

@@ -1,6 +1,6 @@
 // The outages, background tasks and damaged backups of tables.
 import { bar, h, table } from "./dom.js";
-import { count, rate } from "./format.js";
+import { count, rate, utcTime } from "./format.js";
 import { card } from "./forms.js";
 
 let outage = null;
@@ -22,7 +22,6 @@ export const indexChips = ({ kind, backfilling, hot_key_share: hot }) => [
 export const indexKind = ({ local, kind }) => (local ? "local" : kind && kind !== "converting" ? `global, ${kind}` : "global");
 
 const MAX_TASKS = 20;
-const timeOf = (text) => `${text.slice(0, 19).replace("T", " ")} UTC`;
 
 const taskColumns = [
   { title: "Table", cell: (task) => task.table },
@@ -30,7 +29,7 @@ const taskColumns = [
   { title: "Progress", cell: ({ progress }) => (progress === undefined ? "–" : [bar(progress, 1), `${Math.floor(100 * progress)}%`]) },
   { title: "Items", class: "number", cell: (task) => count(task.items) },
   { title: "Items/s", class: "number", cell: (task) => rate(task.items_per_second ?? null) },
-  { title: "Estimated end", cell: (task) => (task.estimated_end ? timeOf(task.estimated_end) : "–") },
+  { title: "Estimated end", cell: (task) => (task.estimated_end ? utcTime(task.estimated_end) : "–") },
   { title: "Last error", cell: (task) => (task.last_error ? h("span", { class: "wrong" }, task.last_error) : "–") },
 ];
 

@@ -1,10 +1,11 @@
-// The page of one table: tabs for its items, its definition, PartiQL, its stream, and restoring or deleting it.
+// The page of one table: tabs for its items, its definition, PartiQL, its stream, its replicas and its recovery.
 import { $, h, show } from "./dom.js";
 import { listBackups } from "./backups.js";
 import { call, indexesOf, timeOf } from "./dynamodb.js";
 import { statusChip } from "./forms.js";
 import { itemsTab, statementTab } from "./queries.js";
 import { deletedTableView, recoveryTab } from "./recovery.js";
+import { replicasTab } from "./replicas.js";
 import { streamTab } from "./stream.js";
 import { detailsTab } from "./table-details.js";
 import { healthCards, outageChips } from "./table-health.js";
@@ -15,7 +16,7 @@ const REFRESH_MS = 10000;
 // load(parameters), for the query in the URL.
 const tabs = new Map([
   ["items", ["Items", itemsTab]], ["details", ["Details", detailsTab]], ["partiql", ["PartiQL", statementTab]],
-  ["stream", ["Stream", streamTab]], ["recovery", ["Restore or delete", recoveryTab]],
+  ["stream", ["Stream", streamTab]], ["replicas", ["Replicas", replicasTab]], ["recovery", ["Restore or delete", recoveryTab]],
 ]);
 
 export class TablePage {
@@ -81,7 +82,7 @@ export class TablePage {
 
   // A listing covers all tables, so it is fetched only while the page shows a part of it.
   get needsListing() {
-    return this.#tab === "details" || this.table?.TableStatus === "CREATING";
+    return ["details", "replicas"].includes(this.#tab) || this.table?.TableStatus === "CREATING";
   }
 
   setListing(listing) {
@@ -100,7 +101,7 @@ export class TablePage {
       h("a", { href: this.#addressOf(id), "aria-current": id === this.#tab && "true" }, title)));
     if (!this.table) return;
     // The items of a table that is being restored cannot be read.
-    if (!this.#opened.has(this.#tab) && (this.table.TableStatus !== "CREATING" || ["details", "recovery"].includes(this.#tab))) {
+    if (!this.#opened.has(this.#tab) && (this.table.TableStatus !== "CREATING" || ["details", "replicas", "recovery"].includes(this.#tab))) {
       const opened = tabs.get(this.#tab)[1](this);
       this.#opened.set(this.#tab, opened);
       this.#content.append(opened.element);

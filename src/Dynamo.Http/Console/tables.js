@@ -3,6 +3,7 @@ import { $, h, show, table } from "./dom.js";
 import { request } from "./api.js";
 import { bytes, count } from "./format.js";
 import { button, statusChip } from "./forms.js";
+import { regionsOf } from "./replicas.js";
 import { healthCards, indexChips, indexKind, outageChips } from "./table-health.js";
 import { TablePage } from "./table-page.js";
 
@@ -68,9 +69,10 @@ function drawList() {
   const filter = $("table-filter").value.trim().toLowerCase();
   const [matches, deleted] = [list.tables, list.deleted].map((all) => all.filter(({ name }) => name.toLowerCase().includes(filter)));
   const shown = list.showsAll ? matches : matches.slice(0, FIRST_ROWS);
+  const regions = list.tables.some((row) => row.replication) && { title: "Regions", cell: regionsOf };
   show($("tables"), matches.length === 0
     ? h("p", { class: "quiet" }, list.tables.length === 0 ? "There are no tables." : "No table has such a name.")
-    : [table("tables", columns, shown, ({ name }) => ({ "data-key": name })),
+    : [table("tables", [...columns, regions], shown, ({ name }) => ({ "data-key": name })),
       h("p", { class: "quiet" }, "Counts and sizes are those of the last background sweep, so they lag behind writes."),
       shown.length < matches.length && h("div", { class: "buttons" }, button("all-tables", `Show all ${count(matches.length)} tables`, showAll))],
   deleted.length > 0 && h("p", { id: "deleted-tables", class: "quiet" }, "Deleted tables whose data is kept: ",

@@ -42,7 +42,14 @@ internal static class MetricsEndpoint
         foreach (var sample in metric.Read(node))
         {
             text.Append(metric.Name);
-            if (sample.Label.Length > 0) text.Append('{').Append(sample.Label).Append("=\"").Append(EscapeLabel(sample.Of)).Append("\"}");
+            if (sample.Label.Length > 0)
+            {
+                text.Append('{').Append(sample.Label).Append("=\"").Append(EscapeLabel(sample.Of));
+                if (sample.SecondLabel is var (name, value))
+                    text.Append("\",").Append(name).Append("=\"").Append(EscapeLabel(value));
+                text.Append("\"}");
+            }
+
             text.Append(' ').Append(Number(sample.Value)).Append('\n');
         }
 

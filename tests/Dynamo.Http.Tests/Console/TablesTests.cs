@@ -1,6 +1,8 @@
 using Dynamo.Core;
 using Dynamo.DynamoDb;
+using Dynamo.Embedded;
 using Dynamo.Http;
+using Dynamo.Http.Tests;
 using Dynamo.Telemetry;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
@@ -11,6 +13,36 @@ namespace Dynamo.Console.Tests;
 [Trait("Speed", "Slow")]
 public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
 {
+    [BrowserFact]
+    public async Task A_global_table_shows_its_regions_and_the_failure_of_one()
+    {
+        await using var east = new TableCluster { DynamoDbPort = 0 };
+        await east.InitializeAsync();
+        await using var west = await EmbeddedCluster.StartAsync(
+            new EmbeddedOptions { Nodes = 1, Partitions = 8, DynamoDbPort = 0, Region = "eu-west-1" });
+        east.Cluster.ConnectRegion(west);
+        await east.Create("orders");
+        var page = await Open();
+        await page.Go(east.Node.Url, "tables/orders/replicas");
+        await Expect(page["replicas"]).ToContainTextAsync("only in this cluster");
+
+        await east.Call("UpdateTable", "orders", "'ReplicaUpdates':[{'Create':{'RegionName':'eu-west-1'}}]");
+        var peer = page["replicas"].Locator("[data-key='eu-west-1'] td");
+        await Expect(peer).ToContainTextAsync(["active", "0.0 s", "UTC"]);
+        west.Kill("node1");
+
+        await Expect(peer.First).ToContainTextAsync("failing");
+        await TablePageTests.Inspect(page, "table-replicas");
+        await page.Go(east.Node.Url, "tables");
+        await Expect(page["tables"]).ToContainTextAsync("us-east-1, eu-west-1 failing");
+        await page.Screenshot("table-regions");
+        await east.Node.Port.Telemetry()!.Tables.Refresh();
+        var metrics = MetricsEndpoint.Write(east.Node.Port.Reading());
+        Assert.Contains("dynamo_replica_lag_seconds{table=\"orders\",region=\"eu-west-1\"} ", metrics);
+        Assert.Matches("dynamo_replica_errors{table=\"orders\"} [12]\n", metrics);
+        Assert.Empty(page.Errors);
+    }
+
     [BrowserFact]
     public async Task Outages_tasks_and_the_kinds_of_indexes_are_shown()
     {
@@ -36,6 +68,10 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         await Expect(page["table-health"].Locator("td"))
             .ToHaveTextAsync(["backfill", "25%", "1,250", "800", "2030-01-02 03:04:05 UTC", "–"]);
         await page.Screenshot("table-tasks");
+        await node.Port.Telemetry()!.Tables.Refresh();
+        var metrics = MetricsEndpoint.Write(node.Port.Reading());
+        Assert.Contains("dynamo_dynamodb_tasks_failing{task=\"backfill\"} 0\n", metrics);
+        Assert.Contains("dynamo_dynamodb_tasks_failing{task=\"expiry\"} 1\n", metrics);
 
         await page.Go(node.Url, "tables");
         cluster.Kill("node2");
@@ -66,7 +102,8 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
             Indexes = [new IndexDefinition("by-id", 1, IsLocal: false, [key], []) { IsBackfilling = true }],
         });
         await Expect(page["tables"].Locator("[data-key='orders'] td"))
-            .ToHaveTextAsync(["active", "<b>id</b>", "none counted", "–", "by-id (global) backfilling", "–"]);
+            .ToHaveTextAsync(
+                ["active", "<b>id</b>", "none counted", "–", "by-id (global) backfilling", "–"]);
 
         foreach (var names in Enumerable.Range(1, 999).Select(static i => $"table-{i:000}").Chunk(32))
             await Task.WhenAll(names.Select(name => catalog.Create(new TableDefinition(name, name, key, null))));
