@@ -7,6 +7,7 @@ using Dynamo.Chaos.Beds;
 using Dynamo.Chaos.Consistent;
 using Dynamo.Chaos.Faults;
 using Dynamo.Chaos.Journal;
+using Dynamo.Chaos.Regions;
 using Dynamo.Chaos.Transactions;
 
 namespace Dynamo.Chaos;
@@ -37,6 +38,7 @@ internal sealed class ChaosCommand : RootCommand
           ./build.sh chaos --consistent --minutes 5         check that the keys of a consistent bucket type are linearizable
           ./build.sh chaos --transactions --minutes 5       check that bank transfers keep the total and are strictly serializable
           ./build.sh chaos --dynamodb --minutes 5           the same through the AWS SDK, with a stream and restores
+          ./build.sh chaos --regions --minutes 5            check that a global table converges in two regions
           ./build.sh chaos --watch                          also check that a mirror fed by a watch equals the store
           ./build.sh chaos --journal --minutes 2            check that persistent actors lose no acknowledged event
           ./build.sh chaos --set-test                       Jepsen's set test: 2,000 adds to one set, under a partition
@@ -80,6 +82,11 @@ internal sealed class ChaosCommand : RootCommand
         Description = "Run persistent counters on the Akka.Persistence journal, and also kill their processes.",
     };
 
+    private readonly Option<bool> _regions = new("--regions")
+    {
+        Description = $"Write to a global table that has a replica in a second region of {LinkedNodes} nodes.",
+    };
+
     private readonly Option<int> _increments = new("--increments")
     {
         Description = "The increments in each counter test of --consistent: 100 to 100000.",
@@ -112,6 +119,7 @@ internal sealed class ChaosCommand : RootCommand
     {
         foreach (var option in (Option[])[_minutes, _nodes, _seed, _faults, _linked, _setTest, _adds, _consistent, _transactions, _dynamoDb, _watch, _increments, _longValues, _engine, _histories, _json, _node, _client]) Add(option);
         Add(_journal);
+        Add(_regions);
         var help = Options.OfType<HelpOption>().Single();
         help.Action = new ExtendedHelpAction((HelpAction)help.Action!);
         SetAction((parse, cancel) => Run(parse, cancel));
@@ -136,6 +144,7 @@ internal sealed class ChaosCommand : RootCommand
             Log($"{options.Nodes}{(options.LinkedNodes > 0 ? $" and {options.LinkedNodes} linked" : "")} nodes {bed.Description}; seed {options.Seed}; histories in {options.Histories}");
             var report = parse.GetValue(_setTest)
                 ? (IReport)await SetTest.Run(options, bed, place.Path, parse.GetValue(_adds), Log, cancel.Token)
+                : parse.GetValue(_regions) ? await RegionRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : parse.GetValue(_journal) ? await JournalRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : parse.GetValue(_consistent) ? await ConsistentRun.Run(options, bed, place.Path, Log, cancel.Token)
                 : parse.GetValue(_transactions) || options.DynamoDb ? await BankRun.Run(options, bed, place.Path, Log, cancel.Token)
@@ -176,7 +185,7 @@ internal sealed class ChaosCommand : RootCommand
     private ChaosOptions? Read(ParseResult parse, out string? error)
     {
         var (minutes, nodes, adds) = (parse.GetValue(_minutes), parse.GetValue(_nodes), parse.GetValue(_adds));
-        var (linked, consistent) = (parse.GetValue(_linked), parse.GetValue(_consistent));
+        var (linked, consistent) = (parse.GetValue(_linked) || parse.GetValue(_regions), parse.GetValue(_consistent));
         var transactions = parse.GetValue(_transactions) || parse.GetValue(_dynamoDb);
         var names = parse.GetValue(_faults)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(static name => IsSame(name, "stop") ? "pause" : name).ToArray(); // "stop" is an alias.
@@ -185,6 +194,9 @@ internal sealed class ChaosCommand : RootCommand
             : adds is < 100 or > 10_000 ? "--adds must be 100 to 10000."
             : parse.GetValue(_longValues) is < 0 or > 500_000 ? "--long-values must be at most 500000."
             : parse.GetValue(_increments) is < 100 or > 100_000 ? "--increments must be 100 to 100000."
+            : parse.GetValue(_regions)
+                && (consistent || transactions || new[] { _linked, _setTest, _watch, _journal }.Any(parse.GetValue))
+                ? "--regions cannot be combined with another workload or with --linked."
             : consistent && (linked || parse.GetValue(_setTest) || parse.GetValue(_longValues) > 0)
                 ? "--consistent cannot be combined with --linked, --set-test or --long-values."
             : transactions && (consistent || linked || parse.GetValue(_setTest) || parse.GetValue(_watch) || parse.GetValue(_longValues) > 0)

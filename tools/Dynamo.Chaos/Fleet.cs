@@ -83,6 +83,11 @@ internal sealed class Fleet : IDisposable
     /// <summary>Whether the nodes that start from now on serve the DynamoDB API.</summary>
     public bool ServesDynamoDb { get; set; }
 
+    /// <summary>Whether the clusters are the regions of global tables, instead of being linked.</summary>
+    public bool HasRegions { get; set; }
+
+    public string RegionOf(int node) => Clusters[0].Contains(node) ? "east" : "west";
+
     /// <summary>The offset of each node's wall clock from its next start on.</summary>
     public TimeSpan[] ClockOffsets { get; }
 
@@ -297,6 +302,9 @@ internal sealed class Fleet : IDisposable
 
     private static string KeyOf(int[] cluster) => $"chaos from {Testbed.NameOf(cluster[0])}";
 
+    private string PeerSetting(int[] cluster) =>
+        $"dynamo.dynamodb.peers.{RegionOf(cluster[0])}.endpoints={string.Join(',', cluster.Select(_bed.DynamoDbUrl))}";
+
     private string[] Arguments(int node)
     {
         var members = string.Join(',', ClusterOf(node).Select(i => $"\"{Testbed.NameOf(i)}@{_bed.Host(i)}:{_bed.RemotePort(i)}\""));
@@ -321,6 +329,7 @@ internal sealed class Fleet : IDisposable
             "dynamo.anti-entropy.round=30s",
             "dynamo.anti-entropy.after-return=5s",
             .. ServesDynamoDb ? _bed.DynamoDbSettings(node) : [],
+            .. HasRegions ? Clusters.Select(PeerSetting).Append($"dynamo.dynamodb.region={RegionOf(node)}") : [],
             .. Settings,
         ];
         return [_program, .. LaunchedProcess.NodeArguments(settings)];

@@ -42,7 +42,7 @@ internal static class FleetLink
     /// </summary>
     public static async Task WhenLinkConnected(Fleet fleet, CancellationToken cancel)
     {
-        if (fleet.Clusters.Count == 1) return;
+        if (fleet.Clusters.Count == 1 || fleet.HasRegions) return;
         for (var node = 0; node < fleet.Count; node++)
             await Fleet.Until(
                 async () => await fleet.Get(node, "/admin/link") is { } answer && IsHealthy(answer.GetProperty("link")),

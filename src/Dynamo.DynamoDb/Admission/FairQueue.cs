@@ -14,6 +14,9 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     // A larger call takes longer, so it counts towards the limit for longer.
     private const int CostPerLease = 24;
 
+    // A new process compiles its code for about this long.
+    private static readonly TimeSpan DisruptionTime = TimeSpan.FromSeconds(45);
+
     private readonly CostLimit _limit = new(settings);
     private readonly Dictionary<string, TableQueue> _tables = new(StringComparer.Ordinal);
     private readonly List<TableQueue> _backlogged = [];
@@ -21,12 +24,15 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     private readonly Queue<Ticket> _decided = [];
     private int _cost, _activeTables, _waiting;
     private TableQueue? _lastUsed;
-    private TimeSpan _prunedAt, _sharedUntil;
+    private TimeSpan _prunedAt, _sharedUntil, _disruptedUntil;
 
     /// <summary>Whether any call waits, so that <see cref="Advance"/> must be called regularly.</summary>
     public bool HasWaiting => _waiting > 0;
 
     private TimeSpan BurstWait => settings.RequestTimeout / 2;
+
+    /// <summary>Notes that a node has failed or started, so that a queue is likely to drain by itself.</summary>
+    public void OnDisruption(TimeSpan now) => _disruptedUntil = now + DisruptionTime;
 
     /// <summary>Returns a call's ticket, which is already admitted or throttled unless the call has to wait.</summary>
     public Ticket Enter(string name, int cost, TimeSpan now)
@@ -103,13 +109,14 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
         }
     }
 
-    // Behind a long queue every call would be late, so the newest goes first (adaptive LIFO).
+    // Behind a long queue every call would be late, so the newest goes first (adaptive LIFO). During a
+    // disruption, that would starve the oldest until they are throttled, although all can be served.
     private Ticket? NextToStart(TimeSpan now)
     {
         Ticket? best = null;
         foreach (var table in _backlogged)
         {
-            var isLong = table.Delay(now) > settings.ReplicaTimeout * 2;
+            var isLong = now >= _disruptedUntil && table.Delay(now) > settings.ReplicaTimeout * 2;
             var next = (isLong ? table.Waiting.Last : table.Waiting.First)!.Value;
             if (Fits(next, now) && (best is null || table.Cost < best.Table.Cost)) best = next;
         }

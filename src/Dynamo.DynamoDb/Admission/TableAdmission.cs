@@ -19,6 +19,8 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
 
     // The waiting calls of a busy table must leave room at the endpoint for those of other tables.
     private readonly FairQueue _queue = new(settings, maxCalls - (maxCalls / 8));
+    private ClusterView? _view;
+    private int _reachable;
     private bool _isTicking;
     private (long Second, int Count) _rejections;
 
@@ -35,6 +37,7 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
         Ticket ticket;
         lock (_lock)
         {
+            WatchMembers();
             ticket = _queue.Enter(table, cost, Now);
             if (ticket.State == TicketState.Waiting) ticket.Decided = new TaskCompletionSource();
             ResumeDecided();
@@ -70,6 +73,17 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
         }
 
         return Task.Delay(RejectionDelay, time);
+    }
+
+    private void WatchMembers()
+    {
+        if (node.View() is not { } view || view == _view) return;
+        var reachable = view.Everybody.Count(view.IsReachable);
+
+        // The first disruption is this node's own start.
+        if (reachable != _reachable) _queue.OnDisruption(_view is null ? TimeSpan.Zero : Now);
+        _view = view;
+        _reachable = reachable;
     }
 
     private void ResumeDecided()

@@ -21,6 +21,9 @@ internal static class ReplicaAdministration
             call.Request.ThrowIfInvalid();
             var table = await call.Catalog.Describe(tableName).ConfigureAwait(false);
             table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
+
+            // Once a replica has been reported as detached, no node accepts its writes.
+            if (table.Replicas?.Detached is not null) await call.Catalog.Settle(tableName).ConfigureAwait(false);
             call.Response.WriteResult(await serve(call, table).ConfigureAwait(false));
         });
 

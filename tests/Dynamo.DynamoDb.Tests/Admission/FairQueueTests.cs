@@ -21,6 +21,18 @@ public class FairQueueTests
         Assert.Equal(1000, Calls("t").Count(static call => call.IsServed));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_long_but_small_excess_is_throttled_only_without_a_disruption(bool isDisrupted)
+    {
+        if (isDisrupted) _queue.OnDisruption(Now);
+        Run(seconds: 15, () => Every(5, "t", cost: 6));
+        Run(seconds: 5, static () => { });
+
+        Assert.Equal(isDisrupted, Calls("t").All(static call => call.IsServed));
+    }
+
     [Fact]
     public void An_overload_keeps_the_peak_rate_throttles_the_rest_at_once_and_ends_with_its_cause()
     {

@@ -93,6 +93,10 @@ internal sealed record Scenario(
             SkipReason = static () => OperatingSystem.IsWindows() ? "dynamodb-streams requires POSIX signals." : null,
             Schedule = DynamoDbScenario.Schedule,
         },
+        new("regions", false, "a global table: its cost, its lag, and the catch-up after a cut", RegionsScenario.Round)
+        {
+            Schedule = RegionsScenario.Schedule,
+        },
         new(
             "overload", false, "a table with all features: peak rate, busy neighbours, overload and recovery",
             OverloadScenario.Round)
@@ -215,6 +219,7 @@ internal sealed record Scenario(
         new(GrowthScenario.OfNodes(9, false), GrowthScenario.OfNodes(3, false), GrowthScenario.MessagesPerOperation, Goal.AtMostMore(2)),
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
+        RegionsScenario.Comparison,
         .. OverloadScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
@@ -235,6 +240,7 @@ internal sealed record Scenario(
         .. ColdScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
+        .. RegionsScenario.Limits,
         .. OverloadScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,

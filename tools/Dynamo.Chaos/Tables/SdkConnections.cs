@@ -102,12 +102,16 @@ internal sealed class SdkConnections : IDisposable
     }
 
     /// <summary>Sends a request of the Streams API, which this SDK package lacks. Returns null if it fails.</summary>
-    public async Task<JsonElement?> SendToStreams(int node, string operation, object body)
+    public Task<JsonElement?> SendToStreams(int node, string operation, object body) =>
+        SendJson(node, $"DynamoDBStreams_20120810.{operation}", body);
+
+    /// <summary>Sends a request with any <c>X-Amz-Target</c>. Returns null if it fails.</summary>
+    public async Task<JsonElement?> SendJson(int node, string operation, object body)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, _clients[node].Config.ServiceURL);
         request.Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body));
         request.Content.Headers.ContentType = new("application/x-amz-json-1.0");
-        request.Headers.Add("X-Amz-Target", $"DynamoDBStreams_20120810.{operation}");
+        request.Headers.Add("X-Amz-Target", operation);
         request.Headers.Add("X-Amz-Date", "20260101T000000Z");
         request.Headers.TryAddWithoutValidation("Authorization", Authorization);
         try

@@ -85,6 +85,10 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
             load.Prepare(() => Call(node, $"Update{setting}", $$"""{"TableName":"{{Name}}",{{member}} }"""), cancel);
     }
 
+    public HttpRequestMessage AddReplica(Uri node, string region) => Call(node, "UpdateTable", $$"""
+        { "TableName":"{{Name}}", "ReplicaUpdates":[{"Create":{"RegionName":"{{region}}"} }] }
+        """);
+
     /// <summary>Returns a Scan of one page of 1 MB, from the start of a random segment.</summary>
     public HttpRequestMessage Scan(Uri node) =>
         Call(node, "Scan", $$"""{"TableName":"{{Name}}","TotalSegments":8,"Segment":{{Random.Shared.Next(8)}} }""");
