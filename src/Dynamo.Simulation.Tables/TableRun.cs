@@ -24,7 +24,12 @@ internal sealed class TableRun
     public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
     {
         foreach (var line in environment.Describe()) output?.WriteLine(line);
-        return SimulatedRuntime.OnOwnThread(() => new TableRun(new TableCluster(environment, mutant, output)).Run());
+
+        // Half of the runs treat their tables as large.
+        var random = new Prng(environment.Seed ^ 0x5EE9);
+        var limits = random.Chance(0.5) ? new DynamoDb.SweepLimits(1 + random.Below(6), random.Below(8)) : new();
+        return SimulatedRuntime.OnOwnThread(
+            () => new TableRun(new TableCluster(environment, mutant, output) { Limits = limits }).Run());
     }
 
     private SimulationReport Run()
@@ -50,7 +55,6 @@ internal sealed class TableRun
             Crash = _cluster.Runtime.Escape ?? crash,
             NotLive = livenessViolation,
             Verdict = _journal.Verdict,
-            ExpectedFindings = [.. _journal.Expected.DistinctBy(static finding => finding.Checker)],
             Situations = _journal.Situations,
             Acknowledged = _journal.Tables.SelectMany(static table => table.Operations)
                 .Count(static operation => operation is { IsRead: false, Outcome: RegisterOutcome.Ok }),

@@ -78,6 +78,7 @@ public static partial class BucketTypes
         CommitRequest { Actions: [var first, ..] } => first.Key.Bucket,
         ReadTogetherRequest { Keys: [var first, ..] } => first.Bucket,
         RangeReadRequest range => range.Partition.Bucket,
+        BulkWriteRequest bulk => bulk.Rows[0].Key.Bucket,
         ScanRequest scan => scan.Bucket,
         LogRequest log => log.Bucket,
         UpdateRequest update => update.Key.Bucket,

@@ -143,6 +143,9 @@ internal sealed class ConsensusMachine : INodeMachine
             case PaxosPrepare prepare when GroupForVote(from, prepare.Id, prepare.Key) is { } group:
                 group.Acceptor.OnPrepare(from, prepare);
                 break;
+            case BulkVote vote when GroupForVote(from, vote.Id, vote.First) is { } group:
+                BulkAcceptor.OnVote(_node, group, from, vote);
+                break;
             case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
                 group.Proposer.OnBallotRequest(from, request);
                 break;

@@ -43,6 +43,7 @@ internal static class MessageTable
         TransactionHeartbeat => new(Tag.TransactionHeartbeat, TransactionHeartbeat.Level, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),
         VersionAgeReply => new(Tag.VersionAgeReply, 7, To.Coordinator, Request),
+        BulkVote => new(Tag.BulkVote, BulkWriteRequest.Level, To.Consensus),
         RangeCheck => new(Tag.RangeCheck, 7, To.Consensus, Request),
         RangeCheckReply => new(Tag.RangeCheckReply, 7, To.Consensus, Request),
         TermsGet => new(Tag.TermsGet, TermsGet.Level, To.Consensus, Request),

@@ -103,6 +103,7 @@ internal enum MessageTag : byte
     DiskNotice = 212,
     RangeCheck = 220,
     RangeCheckReply = 221,
+    BulkVote = 235,
     PublishChanges = 240,
     EncryptionGet = 251,
     EncryptionGetReply = 252,

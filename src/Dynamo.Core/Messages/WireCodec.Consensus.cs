@@ -30,7 +30,8 @@ public static partial class WireCodec
         tag is >= MessageTag.ConsistentCall and <= MessageTag.TransactionHeartbeat or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply or MessageTag.MissedKeysGet or MessageTag.MissedKeysReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
-            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges;
+            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges
+            or MessageTag.BulkVote;
 
     private static void WriteConsensus(WireWriter to, Message message)
     {
@@ -65,6 +66,12 @@ public static partial class WireCodec
                 KeyWithPosition(to, m.Key);
                 Write(to, m.Ballot);
                 RecordCodec.Write(to, m.Record);
+                break;
+            case BulkVote m:
+                Id(to, m.Id);
+                KeyWithPosition(to, m.First);
+                Write(to, m.Ballot);
+                RangeRows(to, m.Page);
                 break;
             case BallotRequest m:
                 Id(to, m.Id);
@@ -240,6 +247,8 @@ public static partial class WireCodec
             Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch), SortRange(ref from),
             from.Count(RangeReadRequest.MaxLimit), new UInt128(from.Fixed64(), from.Fixed64())),
         MessageTag.RangeCheckReply => ReadRangeCheckReply(ref from),
+        MessageTag.BulkVote =>
+            new BulkVote(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RangeRows(ref from)),
         MessageTag.PaxosPrepare =>
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
@@ -300,6 +309,7 @@ public static partial class WireCodec
         if (operation.Value is not null) RecordCodec.Write(to, operation.Value);
         OptionalSpan(to, operation.Ttl);
         if (operation.Intent is not null) RecordCodec.WriteIntent(to, operation.Intent);
+        if (operation.Page is not null) RangeRows(to, operation.Page);
         if (operation.Range is null) return;
         SortRange(to, operation.Range);
         to.Count(operation.Limit);
@@ -309,7 +319,8 @@ public static partial class WireCodec
     {
         var code = from.Byte();
         var (kind, isCaptured) = ((OperationKind)(code & ~CapturedOperation), (code & CapturedOperation) != 0);
-        if (isCaptured ? kind is not (OperationKind.Write or OperationKind.Clear) : kind > OperationKind.Range)
+        if (isCaptured ? kind is not (OperationKind.Write or OperationKind.Clear)
+            : kind is > OperationKind.Range and not OperationKind.Bulk)
             from.Fail($"An operation has the unknown kind {code}.");
         var capture = isCaptured ? RecordCodec.ReadCapture(ref from) : null;
         var operation = new ConsistentOperation(
@@ -318,6 +329,7 @@ public static partial class WireCodec
         {
             Capture = capture,
         };
+        if (operation.Kind == OperationKind.Bulk) return operation with { Page = RangeRows(ref from) };
         if (operation.Kind == OperationKind.Range)
             return operation with { Range = SortRange(ref from), Limit = from.Count(RangeReadRequest.MaxLimit) };
         if (operation.Kind is not (OperationKind.Lock or OperationKind.Apply or OperationKind.Discard)) return operation;

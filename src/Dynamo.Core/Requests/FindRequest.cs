@@ -32,6 +32,9 @@ public sealed partial record FindRequest(IndexRange Range, int Limit) : ClientRe
     /// </remarks>
     internal bool ReturnsCandidates { get; init; }
 
+    /// <summary>Whether this node's own candidates are enough, which costs no message. It is not serialized.</summary>
+    internal bool IsLocal { get; init; }
+
     /// <summary>The only partition to search, or null for all. This is not serialized.</summary>
     internal PartitionId? Partition { get; init; }
 

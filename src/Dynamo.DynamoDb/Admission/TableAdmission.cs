@@ -9,6 +9,7 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
 {
     // A conditional write takes a read, a prepare and an accept.
     private const int RoundTrips = 3;
+    private const int MaxCostOfSmallCall = 4;
     private const int MaxPromptRejectionsPerSecond = 200;
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(25);
@@ -24,7 +25,13 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
     private bool _isTicking;
     private (long Second, int Count) _rejections;
 
+    public Headroom Headroom { get; } = new(time, settings.QueueTarget);
+
     private TimeSpan Now => time.GetElapsedTime(_startedAt);
+
+    /// <summary>Returns the part of a write's latency that distant nodes explain.</summary>
+    public static TimeSpan DistanceOf(INodePort node) =>
+        node.View() is { Ways.IsEmpty: false } view ? view.Ways.Keys.Max(view.WayTo) * RoundTrips : TimeSpan.Zero;
 
     /// <summary>Returns the error for a call that was not admitted.</summary>
     public static ApiException Rejection(string table) => ApiException.Throttling(
@@ -44,6 +51,7 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
             if (_queue.HasWaiting && !_isTicking) _ = TickWhileCallsWait();
         }
 
+        if (ticket.State != TicketState.Admitted) Headroom.OnOverload();
         if (ticket.Decided is { } decided) await decided.Task.ConfigureAwait(false);
         if (ticket.State == TicketState.Admitted) return ticket;
         node.Telemetry()?.RecordThrottled(table);
@@ -53,10 +61,11 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
     /// <summary>Ends an admitted call.</summary>
     public void Leave(Ticket ticket, bool hasSucceeded)
     {
-        var distance = node.View() is { Ways.IsEmpty: false } view ? view.Ways.Keys.Max(view.WayTo) : TimeSpan.Zero;
+        var distance = DistanceOf(node);
+        if (hasSucceeded && ticket.Cost <= MaxCostOfSmallCall) Headroom.OnRequest(Now - ticket.Since - distance);
         lock (_lock)
         {
-            _queue.Leave(ticket, hasSucceeded, distance * RoundTrips, Now);
+            _queue.Leave(ticket, hasSucceeded, distance, Now);
             ResumeDecided();
         }
     }

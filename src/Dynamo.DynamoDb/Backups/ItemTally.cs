@@ -51,6 +51,22 @@ internal sealed class ItemTally
         }
     }
 
+    /// <summary>Adds the result of <see cref="Write"/>, for other partitions.</summary>
+    public void Add(ref WireReader from)
+    {
+        _sum += new UInt128(from.Fixed64(), from.Fixed64());
+        _bytes += from.Signed();
+        Count += from.Signed();
+    }
+
+    public void Write(WireWriter to)
+    {
+        to.Fixed64((ulong)(_sum >> 64));
+        to.Fixed64((ulong)_sum);
+        to.Signed(_bytes);
+        to.Signed(Count);
+    }
+
     public void Add(ScanPage page)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

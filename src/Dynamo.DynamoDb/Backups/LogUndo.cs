@@ -15,7 +15,7 @@ internal sealed class LogUndo(
     Func<Func<Task<Outcome>>, Task<Outcome>> persist,
     Func<Task> endPage)
 {
-    private const int MaxWindowPages = 32, MaxBufferedItems = 1024, MaxBufferedBytes = 4 << 20;
+    private const int MaxWindowPages = 32;
 
     private readonly long _until = (job.RestoredTo - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
@@ -40,17 +40,33 @@ internal sealed class LogUndo(
     /// <remarks>
     /// It must begin after the scan, so that the drained log has every change that the scan has seen.
     /// </remarks>
-    public async Task Run(long[] cuts, Func<IEnumerable<(Key Key, Value? Value)>, Task> write)
+    /// <param name="cuts">The result of <see cref="FindCuts"/>.</param>
+    /// <param name="resumed">The position up to which an earlier attempt has written the values, or null.</param>
+    /// <param name="write">Takes a value.</param>
+    /// <param name="advance">Takes the position that the values so far reach.</param>
+    public async Task Run(long[] cuts, UndoCursor? resumed, Action<Key, Value?> write, Func<UndoCursor, Task> advance)
     {
-        var ends = await Drain().ConfigureAwait(false);
+        var ends = resumed?.Ends ?? [.. (await Drain().ConfigureAwait(false)).Select(static end => end.Page)];
+        var cursor = resumed ?? new UndoCursor(ends, ends);
+
+        // Only a transaction that is kept can extend the selection, so one pass is normally enough.
+        if (!cursor.IsClosing) cursor = await Undo(cuts, cursor, cut: null, write, advance).ConfigureAwait(false);
+        if (!cursor.KeepsTransactions) return;
+        var closure = await Close(cuts, ends).ConfigureAwait(false);
+        if (!cursor.IsClosing) cursor = cursor with { Before = cuts, IsClosing = true };
+        await Undo(cuts, cursor, closure, write, advance).ConfigureAwait(false);
+    }
+
+    private async Task<RestoreCut> Close(long[] cuts, long[] ends)
+    {
         var shards = Enumerable.Range(0, ends.Length).ToArray();
         var cut = new RestoreCut([.. cuts]);
         foreach (var shard in shards)
             await Observe(cut, shard, From.Before[shard].Page, cuts[shard]).ConfigureAwait(false);
-        foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard].Page).ConfigureAwait(false);
+        foreach (var shard in shards) await Observe(cut, shard, cuts[shard], ends[shard]).ConfigureAwait(false);
         foreach (var shard in shards) await SelectLate(cut, shard, cuts[shard]).ConfigureAwait(false);
         cut.Close();
-        foreach (var shard in shards) await Undo(cut, shard, ends[shard].Page, write).ConfigureAwait(false);
+        return cut;
     }
 
     private async Task<ImmutableArray<LogOffset>> Drain() =>
@@ -70,31 +86,40 @@ internal sealed class LogUndo(
                 if (IsLate(shard, number, page, entry)) cut.SelectDependents(entry);
     }
 
+    // An image would keep its whole page in memory.
+    private static Value? Detach(Value? image) =>
+        image is null ? null : new Value { Body = IndexedValue.PayloadOf(image).ToArray() };
+
     private bool IsLate(int shard, long number, LogPage page, LogEntry entry) =>
         number >= From.After[shard].Page && RestoreCut.IsDatedAfter(page, entry, _until);
 
     // Read backwards, a key's first undone change is written last, so no set of the keys seen so far is needed.
-    private async Task Undo(RestoreCut cut, int shard, long end, Func<IEnumerable<(Key, Value?)>, Task> write)
+    private async Task<UndoCursor> Undo(
+        long[] cuts, UndoCursor cursor, RestoreCut? cut, Action<Key, Value?> write, Func<UndoCursor, Task> advance)
     {
-        var (buffer, bytes) = (new Dictionary<Key, Value?>(), 0L);
-        for (var first = From.Before[shard].Page; end > first; end -= MaxWindowPages)
+        for (var shard = 0; shard < cuts.Length; shard++)
         {
-            var window = await Read(shard, Math.Max(first, end - MaxWindowPages), end)
-                .ToListAsync().ConfigureAwait(false);
-            foreach (var (number, page) in Enumerable.Reverse(window))
-                foreach (var entry in page.Entries.Reverse())
-                {
-                    if (!entry.Change.HasImages) continue;
-                    if (!cut.IsUndone(shard, number, entry) && !IsLate(shard, number, page, entry)) continue;
-                    buffer[entry.KeyIn(source.Bucket)] = entry.Change.Old;
-                    bytes += entry.Change.Bytes;
-                }
+            while (cursor.Before[shard] is var end && end > From.Before[shard].Page)
+            {
+                long[] before = [.. cursor.Before];
+                before[shard] = Math.Max(From.Before[shard].Page, end - MaxWindowPages);
+                var window = await Read(shard, before[shard], end).ToListAsync().ConfigureAwait(false);
+                var keepsTransactions = cursor.KeepsTransactions;
+                foreach (var (number, page) in Enumerable.Reverse(window))
+                    foreach (var entry in page.Entries.Reverse())
+                    {
+                        var isUndone = number >= cuts[shard] || IsLate(shard, number, page, entry)
+                            || cut?.IsUndone(shard, number, entry) == true;
+                        if (!isUndone) keepsTransactions |= entry.Change.Attempt != 0;
+                        else if (entry.Change.HasImages) write(entry.KeyIn(source.Bucket), Detach(entry.Change.Old));
+                    }
 
-            if (buffer.Count < MaxBufferedItems && bytes < MaxBufferedBytes && end - MaxWindowPages > first) continue;
-            await write(buffer.Select(static item => (item.Key, item.Value))).ConfigureAwait(false);
-            buffer.Clear();
-            bytes = 0;
+                cursor = cursor with { Before = before, KeepsTransactions = keepsTransactions };
+                await advance(cursor).ConfigureAwait(false);
+            }
         }
+
+        return cursor;
     }
 
     private async IAsyncEnumerable<(long Number, LogPage Page)> Read(int shard, long number, long end)

@@ -4,66 +4,73 @@ namespace Dynamo.DynamoDb;
 /// One attempt of the sweep to fill a backup or a restored table. See docs/design/dynamodb-streams.md.
 /// </summary>
 /// <remarks>
-/// It copies the source's current items, and then undoes the changes after the cut. Each attempt has its own bucket, so
-/// one that resumes after a pause cannot damage the result of its successor.
+/// It copies the source's current items, and then undoes the changes after the cut. Its writes are guarded by its
+/// stored progress, so an attempt that resumes after a pause cannot damage the result of its successor. Below the
+/// protocol level of bulk writes no progress is stored, and each attempt has its own bucket instead.
 /// </remarks>
 internal sealed class TableCopy
 {
     private const string Name = "copy";
 
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250), SaveEvery = TimeSpan.FromSeconds(5);
 
     private readonly DynamoDbService _service;
     private readonly SweepStore _store;
-    private readonly SweepClaim _claim;
+    private readonly SweepClaim? _claim;
+    private readonly StoredTask _task;
     private readonly SweepPace _pace;
     private readonly TableDefinition _target;
     private readonly CancellationToken _cancel;
+    private TaskState _state;
 
     private TableCopy(
-        DynamoDbService service, SweepStore store, SweepClaim claim, TableDefinition target, CancellationToken cancel)
+        DynamoDbService service, SweepStore store, SweepClaim? claim, TableDefinition target, CancellationToken cancel)
     {
         (_service, _store, _claim, _target, _cancel) = (service, store, claim, target, cancel);
         _pace = new SweepPace(store, service.Time, SweepPace.Prompt);
+        _task = new StoredTask(store, target.Id, service.Time);
+        _state = new TaskState(TaskKinds.OfCopy(target), target.Name, Job.Id);
     }
 
     private CopyJob Job => _target.Filling!;
 
     private Catalog Catalog => _service.Catalog;
 
-    /// <summary>Runs an attempt, unless another node has claimed the job.</summary>
-    /// <exception cref="CopyImpossibleException">The source lacks data, so the target has been deleted.</exception>
-    public static Task Run(
-        DynamoDbService service, SweepStore store, TableDefinition listed, CancellationToken cancel) =>
-        SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Filling!.Id), async claim =>
-        {
-            if (await Begin(service.Catalog, listed).ConfigureAwait(false) is not { } target) return;
-            var copy = new TableCopy(service, store, claim, target, cancel);
-            try
-            {
-                await copy.Fill().ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
-            {
-                // The target was deleted, or another attempt has replaced this one.
-                var current = await service.Catalog.Read(target.StoredKey).ConfigureAwait(false);
-                if (current is { IsDeleting: false } && current.Filling?.Id == copy.Job.Id) return;
-            }
-            catch (CopyImpossibleException)
-            {
-                await copy.Discard().ConfigureAwait(false);
-                throw;
-            }
+    private CopyProgress Progress => _state.Copy!;
 
-            await CopySource.Release(service.Catalog, copy.Job).ConfigureAwait(false);
-            service.Sweeper.Wake();
-        });
+    private bool IsStored => !_state.Context.IsEmpty;
+
+    /// <summary>Runs an attempt, or joins the work of other nodes.</summary>
+    /// <exception cref="CopyImpossibleException">The source lacks data, so the target has been deleted.</exception>
+    public static async Task Run(
+        DynamoDbService service, SweepStore store, TableDefinition listed, CancellationToken cancel)
+    {
+        for (var continues = true; continues;)
+        {
+            continues = false;
+            var helper = new TableCopy(service, store, claim: null, listed, cancel);
+            var joined = await helper.ReadState().ConfigureAwait(false);
+            TaskTotals? totals = null;
+            if (joined?.Scan is not null && (totals = await helper.Join(joined).ConfigureAwait(false)) is null) return;
+            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, helper.Job.Id), async claim =>
+            {
+                var state = await helper.ReadState().ConfigureAwait(false);
+                continues = state?.Scan?.Id != joined?.Scan?.Id;
+                if (continues || await service.Catalog.Reread(listed).ConfigureAwait(false)
+                    is not { IsDeleting: false, Filling: not null } read) return;
+                if ((state is null ? await Begin(service.Catalog, read).ConfigureAwait(false) : read) is not { } target)
+                    return;
+                listed = target;
+                continues = await new TableCopy(service, store, claim, target, cancel).Lead(state, totals)
+                    .ConfigureAwait(false);
+            }).ConfigureAwait(false);
+        }
+    }
 
     // Returns the definition with a bucket that no other attempt uses, or null if the job has moved on.
-    private static async Task<TableDefinition?> Begin(Catalog catalog, TableDefinition listed)
+    private static async Task<TableDefinition?> Begin(Catalog catalog, TableDefinition read)
     {
-        if (await catalog.Reread(listed).ConfigureAwait(false)
-            is not { IsDeleting: false, Filling: { } job } read) return null;
+        var job = read.Filling!;
         if (job.IsStarted) await catalog.ListForPurging(read.Id).ConfigureAwait(false);
         var id = job.IsStarted ? TableRuntime.NewId() : read.Id;
         var isOwn = false;
@@ -75,46 +82,164 @@ internal sealed class TableCopy
         return isOwn ? started : null;
     }
 
-    private async Task Fill()
+    private async Task<TaskState?> ReadState() =>
+        await _task.Read().ConfigureAwait(false) is { } state && state.Subject == Job.Id ? state : null;
+
+    private Task<TaskTotals?> Join(TaskState state)
+    {
+        _state = state;
+        return new PartWorkers(_task, state.Scan!, Page, IsWanted).Run(_cancel);
+
+        // The items of a partition scatter over all partitions of the target, so only many reads fill bulk writes.
+        async Task<ScanCursor?> Page(PartPage part)
+        {
+            var (writer, from) = (NewWriter(), part.From);
+            while (true)
+            {
+                var page = await ReadPage(from, part.Totals, part.Last).ConfigureAwait(false);
+                if (Progress.Stage == CopyStage.Counting) return page.Next;
+                writer.Add(page);
+                if (page.Next is not { } next || writer.IsFull || writer.Count >= _store.Limits.SmallTableItems)
+                {
+                    await writer.Flush(part.Guard, part.EndStep, _cancel).ConfigureAwait(false);
+                    return page.Next;
+                }
+
+                await part.EndStep().ConfigureAwait(false);
+                from = next;
+            }
+        }
+    }
+
+    // Takes the steps that need one node. Returns whether it has split a scan, which this node should then join.
+    private async Task<bool> Lead(TaskState? state, TaskTotals? totals)
+    {
+        try
+        {
+            if (!await TryFill(state, totals).ConfigureAwait(false)) return true;
+        }
+        catch (TaskSupersededException)
+        {
+            // The target was deleted, or another attempt has replaced this one.
+            var current = await Catalog.Read(_target.StoredKey).ConfigureAwait(false);
+            if (current is { IsDeleting: false } && current.Filling?.Id == Job.Id) return false;
+        }
+        catch (CopyImpossibleException)
+        {
+            await Discard().ConfigureAwait(false);
+            throw;
+        }
+
+        await CopySource.Release(Catalog, Job).ConfigureAwait(false);
+        _service.Sweeper.Wake();
+        await _task.End(await ReadState().ConfigureAwait(false), _cancel).ConfigureAwait(false);
+        return false;
+    }
+
+    private async Task<bool> TryFill(TaskState? state, TaskTotals? totals)
     {
         var source = await ReadSource().ConfigureAwait(false);
         var undo = Job.From is null ? null : new LogUndo(new TableLog(_store, source), source, Job, Persist, EndPage);
-        var cuts = undo is null ? [] : await undo.FindCuts().ConfigureAwait(false);
-
-        // A backup needs no index terms, because a restore computes them.
-        var writer = new ItemBatches(
-            _store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Persist);
-        var scanned = source.Archived is null || Job.Salvages ? null : new ItemTally();
-        for (ScanCursor? next = default(ScanCursor); next is { } from;)
+        _state = state ?? _state with
         {
-            var page = await Persist(() => _store.Scan(source.Bucket, from, abortsUncaptured: true))
-                .ConfigureAwait(false);
-            var items = page.Items.Select(static row => (row.Key, row.Found.Siblings[0].Value));
-            await writer.Write(items, _cancel).ConfigureAwait(false);
-            scanned?.Add(page);
-            next = page.Next;
-            await EndPage().ConfigureAwait(false);
-        }
+            Copy = new CopyProgress(
+                undo is null ? [] : await undo.FindCuts().ConfigureAwait(false),
+                Verifies: source.Archived is not null && !Job.Salvages),
+        };
+        if (totals is not null) EndScan(totals);
 
-        if (undo is not null) await undo.Run(cuts, items => writer.Write(items, _cancel)).ConfigureAwait(false);
-        var stored = _target.Archived is null ? null : await CountTarget().ConfigureAwait(false);
+        // The new version stops the writes of every earlier attempt.
+        if (state is not null || _store.CanSplit) _state = await _task.Write(_state).ConfigureAwait(false);
+        var writer = NewWriter();
+        writer.IsTargetEmpty = state is null;
+        if (Progress.Stage == CopyStage.Copying && !await TryScan(source, writer).ConfigureAwait(false)) return false;
+        if (Progress.Stage == CopyStage.Undoing) await Undo(undo, writer).ConfigureAwait(false);
+        if (Progress.Stage == CopyStage.Counting && !await TryScan(source, null).ConfigureAwait(false)) return false;
+
         await ReadSource().ConfigureAwait(false);
-        if (scanned is not null) await Verify(source, scanned).ConfigureAwait(false);
+        if (Progress.Verifies) await Verify(source, TaskTotals.Sum(Progress.Scanned).Tally).ConfigureAwait(false);
+        var counted = _target.Archived is null ? null : TaskTotals.Sum(Progress.Counted).Tally;
         await Persist(() => Catalog.TryChange(_target, current => current.Filling is null ? current : current with
         {
             Filling = null,
-            Archived = stored?.ApplyTo(current.Archived! with { Generation = Job.Generation }),
+            Archived = counted?.ApplyTo(current.Archived! with { Generation = Job.Generation }),
         })).ConfigureAwait(false);
-        await CheckTarget().ConfigureAwait(false);
+        return await IsWanted().ConfigureAwait(false) ? true : throw new TaskSupersededException();
     }
 
-    // The scan of the source has also seen changes that were then undone.
-    private Task<ItemTally?> CountTarget() =>
-        ItemTally.Read(cursor => Persist(() => _store.Scan(_target.Bucket, cursor)), async () =>
+    // Returns false if it has split the scan instead. A small table stays in the buffer until its changes are undone.
+    private async Task<bool> TryScan(TableDefinition source, ItemBatches? writer)
+    {
+        var totals = new TaskTotals();
+        for (var from = default(ScanCursor); ;)
         {
-            await EndPage().ConfigureAwait(false);
-            return true;
-        });
+            var page = await ReadPage(from, totals, last: null).ConfigureAwait(false);
+            writer?.Add(page);
+            if (page.Next is not { } next) break;
+            if (IsStored && (_store.IsLarge(totals.Items, next) || writer is { IsFull: true }))
+            {
+                var expected = source.Archived?.ItemCount
+                    ?? (await _store.ReadState(source.Id).ConfigureAwait(false)).Statistics.ItemCount;
+                await _task.Split(_state, default, new TaskTotals(), expected, _store.WidthFor(totals.Items, next))
+                    .ConfigureAwait(false);
+                return false;
+            }
+
+            await (writer is { IsFull: true } ? Flush(writer, Progress) : EndPage()).ConfigureAwait(false);
+            from = next;
+        }
+
+        EndScan(totals);
+        return true;
+    }
+
+    // A backup is counted by its own scan, because that of the source has also seen changes that were then undone.
+    private async Task<ScanPage> ReadPage(ScanCursor from, TaskTotals totals, PartitionId? last)
+    {
+        var isCopying = Progress.Stage == CopyStage.Copying;
+        var bucket = isCopying ? TableType.BucketOf(Job.SourceId) : _target.Bucket;
+        var page = await Persist(() => _store.Scan(bucket, from, isCopying, last)).ConfigureAwait(false);
+        if (!isCopying || Progress.Verifies) totals.Tally.Add(page);
+        totals.Items += page.Items.Length;
+        return page;
+    }
+
+    private void EndScan(TaskTotals totals) => _state = _state with
+    {
+        Scan = null,
+        Copy = Progress.Stage == CopyStage.Copying
+            ? Progress with { Stage = CopyStage.Undoing, Scanned = totals.Encode() }
+            : Progress with { Stage = CopyStage.Done, Counted = totals.Encode() },
+    };
+
+    private async Task Undo(LogUndo? undo, ItemBatches writer)
+    {
+        var savedAt = _service.Time.GetTimestamp();
+        if (undo is not null) await undo.Run(Progress.Cuts, Progress.Undone, writer.Add, Advance).ConfigureAwait(false);
+
+        // Storing the next stage proves that no later attempt is writing, and ensures that none will.
+        await Flush(writer, Progress with { Stage = _target.Archived is null ? CopyStage.Done : CopyStage.Counting })
+            .ConfigureAwait(false);
+
+        async Task Advance(UndoCursor cursor)
+        {
+            if (!writer.IsFull && _service.Time.GetElapsedTime(savedAt) < SaveEvery) return;
+            await Flush(writer, Progress with { Undone = cursor }).ConfigureAwait(false);
+            savedAt = _service.Time.GetTimestamp();
+        }
+    }
+
+    private async Task Flush(ItemBatches writer, CopyProgress reached)
+    {
+        await writer.Flush(() => IsStored ? new WriteGuard(_task.Key, _state.Context) : null, EndPage, _cancel)
+            .ConfigureAwait(false);
+        _state = _state with { Copy = reached };
+        if (IsStored) _state = await _task.Write(_state).ConfigureAwait(false);
+    }
+
+    // A backup needs no index terms, because a restore computes them.
+    private ItemBatches NewWriter() =>
+        new(_store, _target.Archived is null ? _target : _target with { Indexes = [], TimeToLive = null }, Persist);
 
     private async Task Verify(TableDefinition backup, ItemTally scanned)
     {
@@ -147,8 +272,8 @@ internal sealed class TableCopy
         if (!await _pace.EndPage(_cancel).ConfigureAwait(false)) return;
         try
         {
-            await _claim.Renew().ConfigureAwait(false);
-            await CheckTarget().ConfigureAwait(false);
+            await _claim!.Renew().ConfigureAwait(false);
+            if (!await IsWanted().ConfigureAwait(false)) throw new TaskSupersededException();
         }
         catch (ApiException)
         {
@@ -156,12 +281,8 @@ internal sealed class TableCopy
         }
     }
 
-    private async Task CheckTarget()
-    {
-        if (await Catalog.Reread(_target).ConfigureAwait(false)
-            is not { IsDeleting: false, Archived: null or { IsDiscarded: false } })
-            throw new OperationCanceledException();
-    }
+    private async Task<bool> IsWanted() => await Catalog.Reread(_target).ConfigureAwait(false)
+        is { IsDeleting: false, Archived: null or { IsDiscarded: false } };
 
     // A node that restarts must not make a long copy begin again.
     private async Task<T> Persist<T>(Func<Task<T>> step)

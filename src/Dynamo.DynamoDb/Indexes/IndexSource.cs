@@ -85,8 +85,8 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
     private bool IsAt(Item item, IndexPlace place) =>
         IndexTerms.TermOf(index, item) is { } term && place.Term.Span.SequenceEqual(term);
 
-    // No set of index rows is enough for a consistent query: they do not show a committed intent, and an item can move
-    // between the reading of its row and of its value. So all items of the partition key are read, each exactly once.
+    // No set of index rows is enough for a consistent query: an item can move between the reading of its row and
+    // of its value. So all items of the partition key are read, each exactly once.
     private async IAsyncEnumerable<Item> Sort(Key partitionKey, IndexRange range, int limit)
     {
         while (true)

@@ -1,6 +1,12 @@
+using System.Collections.Concurrent;
+
 namespace Dynamo.DynamoDb;
 
 /// <summary>Deletes the items of a table whose time to live has passed, which it finds in a hidden index.</summary>
+/// <remarks>
+/// A node searches its own index rows, which costs no message, and deletes in the partitions whose first reachable
+/// owner it is. It deletes in the others only if their owners make no progress. An instance serves one table.
+/// </remarks>
 internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider time)
 {
     private const string Name = "expiry";
@@ -9,43 +15,81 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
     // Like DynamoDB, ignore times that are more than five years old, which are probably not meant as times.
     private const int MaxAgeYears = 5;
 
-    /// <summary>Deletes the expired items, unless another node is doing so.</summary>
+    private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(8);
+
+    // The earliest expired candidate, and the time since which it has been that.
+    private (IndexPlace Place, long Since)? _head;
+
+    /// <summary>Whether to search the index rows of all nodes, for partitions whose owners run no sweep.</summary>
+    public bool Polls { get; init; }
+
+    /// <summary>Whether this node has had to delete in other nodes' partitions.</summary>
+    public bool HasTakenOver { get; private set; }
+
+    /// <summary>Deletes this node's share of the expired items.</summary>
     /// <returns>The time at which the next known item expires, or null if there is none.</returns>
     public async Task<DateTimeOffset?> Run(TableDefinition table, TimeToLiveDefinition ttl, CancellationToken cancel)
     {
         // This node's clock only decides whether it is worth claiming the task.
         var now = time.GetUtcNow();
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), DateTimeOffset.MaxValue.ToUnixTimeSeconds() - 1);
-        var first = await Candidates.Find(store.Node, range, 1, SweepStore.Timeout).ConfigureAwait(false);
-        if (first.Places.IsEmpty) return null;
+        if (await Find(range, 1).ConfigureAwait(false) is not { Places: [var first, ..] }) return null;
 
-        var dueAt = DateTimeOffset.FromUnixTimeSeconds(IndexTerms.ExpiryOf(first.Places[0].Term.Span) + 1);
-        if (dueAt <= now)
-        {
-            var key = SweepStore.ClaimKey(Name, table.Id);
-            await SweepClaim.Run(store, key, claim => DeleteAll(table, ttl, claim, cancel)).ConfigureAwait(false);
-        }
+        var dueAt = DateTimeOffset.FromUnixTimeSeconds(IndexTerms.ExpiryOf(first.Term.Span) + 1);
+        if (dueAt > now) return dueAt;
+        if (_head is not { } head || !head.Place.Equals(first)) _head = head = (first, time.GetTimestamp());
+        var takesAll = time.GetElapsedTime(head.Since) >= StalledAfter;
+        if (Polls && !takesAll) return dueAt;
 
+        var key = SweepStore.ClaimKey(Polls ? Name : $"{Name}-{store.Node.Self.Name}", table.Id);
+        await SweepClaim.Run(store, key, claim => DeleteAll(table, ttl, claim, takesAll, cancel)).ConfigureAwait(false);
         return dueAt;
     }
 
     private static long OldestOf(DateTimeOffset now) => Math.Max(0, now.AddYears(-MaxAgeYears).ToUnixTimeSeconds());
 
+    private async Task<Matches> Find(IndexRange range, int limit)
+    {
+        var request = new FindRequest(range, limit) { ReturnsCandidates = true, IsLocal = !Polls };
+        var outcome = await store.Execute(request with { Timeout = SweepStore.Timeout }).ConfigureAwait(false);
+        return outcome as Matches ?? throw ApiException.From(outcome);
+    }
+
     private async Task DeleteAll(
-        TableDefinition table, TimeToLiveDefinition ttl, SweepClaim claim, CancellationToken cancel)
+        TableDefinition table, TimeToLiveDefinition ttl, SweepClaim claim, bool takesAll, CancellationToken cancel)
     {
         if (await claim.ReadTrustedTime().ConfigureAwait(false) is not { } now) return;
 
         // A term drops the fraction of a second, so its second must have ended.
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), now.ToUnixTimeSeconds() - 1);
         var pace = new SweepPace(store, time, SweepPace.Prompt);
+        var failures = new ConcurrentDictionary<int, ApiException>();
         while (true)
         {
-            var page = await Candidates.Find(store.Node, range, PageSize, SweepStore.Timeout).ConfigureAwait(false);
-            await SweepStore.ForEach(page.Places, place => Delete(table, ttl, place), cancel).ConfigureAwait(false);
-            if (page.Last || await IfEnabled(table, ttl).ConfigureAwait(false) is null) return;
-            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false)) return;
+            var page = await Find(range, PageSize).ConfigureAwait(false);
+            await store.Change(page.Places, DeleteIfOwn, cancel).ConfigureAwait(false);
+            if (page.Last || await IfEnabled(table, ttl).ConfigureAwait(false) is null) break;
+            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false)) break;
             range = range with { After = page.Places[^1] };
+        }
+
+        if (!failures.IsEmpty) throw failures[failures.Keys.Min()];
+        HasTakenOver |= takesAll;
+
+        // One unavailable partition must not hold up the others.
+        async Task DeleteIfOwn(IndexPlace place)
+        {
+            var partition = store.Node.Ring.PartitionOf(Candidates.KeyOf(table, place));
+            if (failures.ContainsKey(partition.Index) || (!takesAll && PartWorkers.RankOf(store.Node, partition) > 0))
+                return;
+            try
+            {
+                await Delete(table, ttl, place).ConfigureAwait(false);
+            }
+            catch (ApiException error)
+            {
+                failures[partition.Index] = error;
+            }
         }
     }
 

@@ -4,13 +4,16 @@ namespace Dynamo.DynamoDb;
 /// <remarks>A pause is proportional to the time that the page took, so the sweep slows down under load.</remarks>
 /// <param name="store">The store, which reports whether clients are active.</param>
 /// <param name="time">The clock.</param>
-/// <param name="pauseRatio">The length of a pause, as a multiple of the time that the page took.</param>
+/// <param name="pauseRatio">The longest pause, as a multiple of the time that the page took.</param>
 internal sealed class SweepPace(SweepStore store, TimeProvider time, int pauseRatio)
 {
-    /// <summary>The ratio for work that a user is waiting for, which therefore gets 25% of its time.</summary>
+    /// <summary>The ratio for work on one node that a user is waiting for: at least 25% of its time.</summary>
     public const int Prompt = 3;
 
-    /// <summary>The ratio for periodic passes, which therefore work for 5% of their time.</summary>
+    /// <summary>The ratio for such work that all nodes share.</summary>
+    public const int Shared = 15;
+
+    /// <summary>The ratio for periodic passes, which work for 5% of their time even if more is free.</summary>
     public const int Routine = 19;
 
     // Both are well below the lifetime of a claim.
@@ -37,7 +40,8 @@ internal sealed class SweepPace(SweepStore store, TimeProvider time, int pauseRa
     {
         var page = time.GetElapsedTime(_pageStartedAt);
         Worked += page;
-        var pause = store.AreClientsActive ? page * ratio : TimeSpan.Zero;
+        var needed = ratio == Routine || store.Headroom is not { } headroom ? ratio : (1 / headroom.Share) - 1;
+        var pause = store.AreClientsActive ? page * Math.Min(ratio, needed) : TimeSpan.Zero;
         await Task.Delay(pause < MaxPause ? pause : MaxPause, time, cancel).ConfigureAwait(false);
         _pageStartedAt = time.GetTimestamp();
     }

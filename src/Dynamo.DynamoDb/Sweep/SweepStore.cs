@@ -9,9 +9,23 @@ internal sealed class SweepStore(INodePort node)
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private const string Bucket = "sweep", States = "state";
-    private const int PageSize = 256, ParallelWrites = 16;
+    private const int ParallelWrites = 16;
+
+    // The limit for all tasks together, which leaves half of the coordinator's lowest admission limit to clients.
+    private TaskSlots Changes => LazyInitializer.EnsureInitialized(ref field, static () => new(2 * ParallelWrites));
 
     public INodePort Node => node;
+
+    public SweepLimits Limits { get; init; } = new();
+
+    /// <summary>The node's spare capacity, or null to assume that active clients leave none.</summary>
+    public Headroom? Headroom { get; init; }
+
+    /// <summary>The clock that times requests for <see cref="Headroom"/>.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Whether every member supports split tasks. A port without a view counts as up to date.</summary>
+    public bool CanSplit => node.View()?.FormatLevel is null or >= BulkWriteRequest.Level;
 
     /// <summary>The decoder of items, which by default reports nothing.</summary>
     public CorruptItems CorruptItems { get; init; } = new(TimeProvider.System, static _ => { });
@@ -23,6 +37,33 @@ internal sealed class SweepStore(INodePort node)
 
     public static Key ClaimKey(string task, string tableId) =>
         Key.OfSorted(TableType.Name, Bucket, $"{task}-{tableId}", "");
+
+    /// <summary>Returns a key for the sweep's own records.</summary>
+    public static Key KeyOf(string partitionKey, string sortKey = "") =>
+        Key.OfSorted(TableType.Name, Bucket, partitionKey, sortKey);
+
+    /// <summary>Returns whether a task should be split, given the items that it has met before a position.</summary>
+    /// <remarks>Keys are hashed, so the first partitions predict the rest.</remarks>
+    public bool IsLarge(long items, ScanCursor next) =>
+        CanSplit && items * node.Ring.PartitionCount / (next.Partition.Index + 1) > Limits.SmallTableItems;
+
+    /// <summary>Returns the number of partitions in a part that is at most as large as a small table.</summary>
+    /// <inheritdoc cref="IsLarge" path="/remarks"/>
+    public int WidthFor(long items, ScanCursor next) => (int)Math.Clamp(
+        Limits.SmallTableItems * (next.Partition.Index + 1L) / Math.Max(1, 2 * items),
+        1, Math.Max(1, node.Ring.PartitionCount / node.Ring.Nodes.Length));
+
+    /// <summary>Reads the records of a partition key whose sort keys have a prefix.</summary>
+    public ValueTask<List<KeyedValue>> List(string partitionKey, string prefix = "")
+    {
+        var range = prefix == "" ? SortRange.All : SortRange.WithPrefix(System.Text.Encoding.UTF8.GetBytes(prefix));
+        var request = new RangeReadRequest(KeyOf(partitionKey), range, RangeReadRequest.MaxLimit) { Timeout = Timeout };
+        return Pages.Range(node, request, next =>
+        {
+            node.TableMailbox()?.Clients.OnSweepRequest();
+            return next;
+        }).ToListAsync();
+    }
 
     /// <summary>Reads a key with its expiry time. Returns null if it has no value.</summary>
     public async Task<Found?> Read(Key key)
@@ -59,9 +100,8 @@ internal sealed class SweepStore(INodePort node)
     /// <summary>Reads the stored states of all tables, by table id.</summary>
     public async Task<Dictionary<string, SweepState>> ReadStates()
     {
-        var request = new RangeReadRequest(StateKey(""), SortRange.All, PageSize) { Timeout = Timeout };
         var states = new Dictionary<string, SweepState>(StringComparer.Ordinal);
-        await foreach (var (key, found) in Pages.Range(node, request).ConfigureAwait(false))
+        foreach (var (key, found) in await List(States).ConfigureAwait(false))
             states[System.Text.Encoding.UTF8.GetString(key.SortKey)] = SweepState.Of(found);
         return states;
     }
@@ -72,11 +112,12 @@ internal sealed class SweepStore(INodePort node)
             ? state with { Context = stored.Context }
             : null;
 
-    /// <summary>Reads a page of a table's items.</summary>
-    public async Task<ScanPage> Scan(string bucket, ScanCursor from, bool abortsUncaptured = false)
+    /// <summary>Reads a page of a table's items, up to a last partition or to the end.</summary>
+    public async Task<ScanPage> Scan(
+        string bucket, ScanCursor from, bool abortsUncaptured = false, PartitionId? through = null)
     {
-        var last = new PartitionId(node.Ring.PartitionCount - 1);
-        var request = new ScanRequest(bucket, from, last, PageSize)
+        var last = through ?? new PartitionId(node.Ring.PartitionCount - 1);
+        var request = new ScanRequest(bucket, from, last, Limits.PageSize)
         {
             Timeout = Timeout,
             AbortsUncaptured = abortsUncaptured,
@@ -84,6 +125,10 @@ internal sealed class SweepStore(INodePort node)
         var outcome = await Execute(request).ConfigureAwait(false);
         return outcome as ScanPage ?? throw ApiException.From(outcome);
     }
+
+    /// <summary>Works like <see cref="ForEach"/>, within a limit that all tasks of this store share.</summary>
+    public Task Change<T>(IEnumerable<T> items, Func<T, Task> change, CancellationToken cancel) =>
+        ForEach(items, item => Changes.Run(() => change(item), cancel), cancel);
 
     /// <summary>Changes each of some items, a limited number at a time.</summary>
     /// <remarks>After a failure it starts no further change, and waits for those in flight.</remarks>
@@ -114,9 +159,13 @@ internal sealed class SweepStore(INodePort node)
     }
 
     /// <summary>Executes a request that does not count as a client's.</summary>
-    public Task<Outcome> Execute(ClientRequest request)
+    public async Task<Outcome> Execute(ClientRequest request)
     {
         node.TableMailbox()?.Clients.OnSweepRequest();
-        return node.Execute(request);
+        var startedAt = Time.GetTimestamp();
+        var outcome = await node.Execute(request).ConfigureAwait(false);
+        if (request is GetRequest or ConsistentWriteRequest && outcome.IsSuccess)
+            Headroom?.OnRequest(Time.GetElapsedTime(startedAt) - TableAdmission.DistanceOf(node));
+        return outcome;
     }
 }

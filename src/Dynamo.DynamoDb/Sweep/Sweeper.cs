@@ -6,8 +6,8 @@ namespace Dynamo.DynamoDb;
 /// A node's background work on tables: indexes, statistics, time to live, history, restores and purging.
 /// </summary>
 /// <remarks>
-/// Every node polls the catalog and the stored progress, and claims the tasks that are due. No task belongs to a
-/// position on the ring, so it does not matter which nodes are up. Without the tables' type, a poll sends nothing.
+/// Every node polls the catalog and the stored progress, and claims the tasks that are due. Any node can
+/// do any task, so it does not matter which nodes are up. Without the tables' type, a poll sends nothing.
 /// </remarks>
 internal sealed class Sweeper
 {
@@ -22,19 +22,26 @@ internal sealed class Sweeper
     // A poll reads every table's definition, so with more tables than this, polls become rarer in proportion.
     private const double TablesPerPoll = 250;
 
+    // The nodes that one node queries per ExpiryCheckEvery, for all tables together.
+    private const double PolledNodesPerCheck = 12;
+
+    private static readonly TimeSpan SignalCheckEvery = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(10);
+
     private readonly DynamoDbService _service;
     private readonly Catalog _catalog;
     private readonly TimeProvider _time;
     private readonly Action<string> _warn;
-    private readonly SweepStore _store;
     private readonly long _startedAt;
     private readonly ConcurrentDictionary<(SweepTask Task, string TableId), Job> _jobs = [];
 
     // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
-    private readonly TaskSlots[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2)];
+    private readonly TaskSlots[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2), new(1)];
     private volatile TaskCompletionSource _woken = new();
     private IReadOnlyList<TableDefinition> _archive = [];
     private TimeSpan _nextPurgePoll, _nextArchivePoll;
+    private long _signal;
+    private int _tables;
 
     public Sweeper(DynamoDbService service, Action<string> warn)
     {
@@ -42,7 +49,6 @@ internal sealed class Sweeper
         _catalog = service.Catalog;
         _time = service.Time;
         _warn = warn;
-        _store = new SweepStore(service.Node) { CorruptItems = new CorruptItems(_time, warn) };
         _startedAt = _time.GetTimestamp();
     }
 
@@ -55,7 +61,23 @@ internal sealed class Sweeper
         Capture,
         History,
         Copy,
+        ExpiryPoll,
     }
+
+    /// <summary>The sizes of the steps. Set them before <see cref="Run"/>.</summary>
+    public SweepLimits Limits { get; set; } = new();
+
+    private SweepStore Store => field ??= new SweepStore(_service.Node)
+    {
+        CorruptItems = new CorruptItems(_time, _warn),
+        Limits = Limits,
+        Headroom = _service.Admission.Headroom,
+        Time = _time,
+    };
+
+    private long Signal => _service.Node.TableMailbox()?.StampOf(StoredTask.Signal) ?? 0;
+
+    private double PollFactor => Math.Max(1.0, _tables / TablesPerPoll);
 
     private TimeSpan Uptime => _time.GetElapsedTime(_startedAt);
 
@@ -67,6 +89,7 @@ internal sealed class Sweeper
     {
         // The nodes of a cluster often start together, and would otherwise compete for every claim.
         var delay = PollEvery * TableRuntime.NextDouble();
+        _signal = Signal;
         var poll = new Job("Reading the tables for background work");
         while (await Wait(delay, cancel).ConfigureAwait(false))
         {
@@ -90,13 +113,20 @@ internal sealed class Sweeper
     // Returns false if the sweep is stopping.
     private async Task<bool> Wait(TimeSpan delay, CancellationToken cancel)
     {
-        await _woken.Task.WaitAsync(delay, _time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (delay > TimeSpan.Zero && !_woken.Task.IsCompleted && _signal == Signal)
+        {
+            await _woken.Task.WaitAsync(delay < SignalCheckEvery ? delay : SignalCheckEvery, _time, cancel)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            delay -= SignalCheckEvery;
+        }
+
+        _signal = Signal;
         await TableRuntime.Yield();
         if (_woken.Task.IsCompleted)
         {
             _woken = new TaskCompletionSource();
             foreach (var (key, job) in _jobs)
-                if (key.Task != SweepTask.History) job.NotBefore = TimeSpan.Zero;
+                if (key.Task is not (SweepTask.History or SweepTask.ExpiryPoll)) job.NotBefore = TimeSpan.Zero;
         }
 
         return !cancel.IsCancellationRequested;
@@ -107,6 +137,7 @@ internal sealed class Sweeper
     {
         var tables = (await _catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting).ToList();
         _service.Replicator.OnListed(tables, cancel);
+        _tables = tables.Count;
         if (Uptime >= _nextArchivePoll)
         {
             _archive = await _catalog.ListArchive().ConfigureAwait(false);
@@ -117,14 +148,14 @@ internal sealed class Sweeper
         foreach (var table in tables.Concat(_archive)) StartHistoryTasks(table, cancel);
         if (tables.Count > 0)
         {
-            var states = await _store.ReadStates().ConfigureAwait(false);
+            var states = await Store.ReadStates().ConfigureAwait(false);
             foreach (var table in tables.Where(static table => table.IsServing))
                 StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
         }
 
         if (Uptime >= _nextPurgePoll) await StartPurges(cancel).ConfigureAwait(false);
         var isBackfilling = tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling));
-        return (isBackfilling ? PollDuringBackfill : PollEvery) * Math.Max(1.0, tables.Count / TablesPerPoll);
+        return (isBackfilling ? PollDuringBackfill : PollEvery) * PollFactor;
     }
 
     // A deleted table stays listed for an hour, so the list has its own interval, which delays no other task.
@@ -137,7 +168,7 @@ internal sealed class Sweeper
 
         // In the same order, the nodes would compete for every claim.
         due = [.. due.OrderBy(static _ => TableRuntime.NextUInt64())];
-        var purge = new TablePurge(_store, _catalog, _time);
+        var purge = new TablePurge(Store, _catalog, _time);
         foreach (var table in due) Start(SweepTask.Purge, table.Id, table.Id, _ => purge.Run(table, cancel), cancel);
     }
 
@@ -154,20 +185,34 @@ internal sealed class Sweeper
     private void StartTasks(TableDefinition table, SweepState state, CancellationToken cancel)
     {
         var isBackfill = state.NeedsBackfill(table);
-        if (isBackfill || state.IsDue(_time.GetUtcNow()))
+
+        // One node has the first turn at a small table's routine pass, or all would compete for each claim.
+        var hasTurn = state.Statistics.ItemCount > Limits.SmallTableItems || PartWorkers.RankOf(
+            _service.Node, _service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, table.Id))) == 0;
+        if (isBackfill || state.IsDue(_time.GetUtcNow() - (hasTurn ? TimeSpan.Zero : OverdueAfter * PollFactor)))
         {
             var task = isBackfill ? SweepTask.Backfill : SweepTask.Statistics;
-            Start(task, table.Id, table.Name, _ => new TablePass(_store, _catalog, _time).Run(table, cancel), cancel);
+            var pass = new TablePass(Store, _catalog, _time) { Tables = _tables };
+            Start(task, table.Id, table.Name, _ => pass.Run(table, cancel), cancel);
         }
 
-        if (table.TimeToLive is { } ttl)
-            Start(SweepTask.Expiry, table.Id, table.Name, job => Expire(job, table, ttl, cancel), cancel);
+        if (table.TimeToLive is null) return;
+        Start(SweepTask.Expiry, table.Id, table.Name, job => Expire(job, table, polls: false, cancel), cancel);
+        if (_service.Node.Ring.Nodes.Length > TableType.Properties.NVal)
+            Start(SweepTask.ExpiryPoll, table.Id, table.Name, job => Expire(job, table, polls: true, cancel), cancel);
     }
 
     private void StartHistoryTasks(TableDefinition table, CancellationToken cancel)
     {
         if (table.Filling is { } copy)
-            Start(SweepTask.Copy, copy.Id, table.Name, _ => TableCopy.Run(_service, _store, table, cancel), cancel);
+        {
+            Start(SweepTask.Copy, copy.Id, table.Name, job =>
+            {
+                job.Reported = (TaskKinds.OfCopy(table), table.Id, table.Name);
+                return TableCopy.Run(_service, Store, table, cancel);
+            }, cancel);
+        }
+
         if (table is { IsCapturing: true, History.CompleteAt: null })
             Start(SweepTask.Capture, table.Id, table.Name, _ => _service.Histories.Complete(table, cancel), cancel);
         if (table.History is null && table.KeepsItems && table.Holds.IsEmpty) return;
@@ -179,18 +224,27 @@ internal sealed class Sweeper
             known.NotBefore = TimeSpan.Zero;
         Start(SweepTask.History, table.Id, table.Name, async job =>
         {
-            await new HistoryMaintenance(_service, _store).Run(table, cancel).ConfigureAwait(false);
+            await new HistoryMaintenance(_service, Store).Run(table, cancel).ConfigureAwait(false);
             var interval = !table.KeepsItems && table.History?.Streams is [_, ..] ? ArchiveCheckEvery : CheckpointEvery;
             job.NotBefore = Uptime + (interval * _service.Node.Ring.Nodes.Length * (0.5 + TableRuntime.NextDouble()));
             job.Subject = uses;
         }, cancel);
     }
 
-    private async Task Expire(Job job, TableDefinition table, TimeToLiveDefinition ttl, CancellationToken cancel)
+    private async Task Expire(Job job, TableDefinition table, bool polls, CancellationToken cancel)
     {
-        var dueAt = await new ItemExpiry(_store, _catalog, _time).Run(table, ttl, cancel).ConfigureAwait(false);
-        var left = dueAt - _time.GetUtcNow();
-        job.NotBefore = Uptime + (left < ExpiryCheckEvery ? left.Value : ExpiryCheckEvery);
+        var isFirst = job.Subject is null;
+        var expiry = (ItemExpiry)(job.Subject ??= new ItemExpiry(Store, _catalog, _time) { Polls = polls });
+
+        // A poll reaches every node, so it is rare unless it has found partitions that no other sweep serves.
+        var isRare = polls && !expiry.HasTakenOver;
+        var interval = ExpiryCheckEvery
+            * (isRare ? Math.Max(1, _tables * _service.Node.Ring.Nodes.Length / PolledNodesPerCheck) : 1);
+        if (isRare) job.NotBefore = Uptime + (interval * (isFirst ? TableRuntime.NextDouble() : 1));
+        if (isRare && isFirst) return;
+
+        var left = await expiry.Run(table, table.TimeToLive!, cancel).ConfigureAwait(false) - _time.GetUtcNow();
+        job.NotBefore = Uptime + (left < (isRare ? -OverdueAfter : interval) ? left.Value : interval);
     }
 
     private void Start(SweepTask task, string tableId, string name, Func<Job, Task> work, CancellationToken cancel)
@@ -199,12 +253,20 @@ internal sealed class Sweeper
         {
             SweepTask.Backfill => $"Indexing the table {name}",
             SweepTask.Statistics => $"Checking the table {name}",
-            SweepTask.Expiry => $"Deleting the expired items of the table {name}",
+            SweepTask.Expiry or SweepTask.ExpiryPoll => $"Deleting the expired items of the table {name}",
             SweepTask.Capture or SweepTask.History => $"Maintaining the history of the table {name}",
             SweepTask.Copy => $"A backup or restore of the table {name}",
             _ => $"Purging the deleted table with the id {name}",
         }));
         if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
+        job.Reported = (task switch
+        {
+            SweepTask.Backfill => TaskKinds.Backfill,
+            SweepTask.Statistics => TaskKinds.Check,
+            SweepTask.Expiry or SweepTask.ExpiryPoll => TaskKinds.Expiry,
+            SweepTask.Purge => TaskKinds.Purge,
+            _ => TaskKinds.History,
+        }, tableId, name);
         job.Running = Try(job, () => _slots[(int)task].Run(() => work(job), cancel), cancel);
     }
 
@@ -217,8 +279,13 @@ internal sealed class Sweeper
             job.FailingSince = null;
             job.HasWarned = false;
         }
+        catch (TaskSupersededException)
+        {
+            job.FailingSince = null;
+        }
         catch (Exception failure)
         {
+            if (!cancel.IsCancellationRequested) _ = Record(job, failure);
             job.FailingSince ??= Uptime;
             if (cancel.IsCancellationRequested || job.HasWarned
                 || (failure is ApiException && Uptime - job.FailingSince < WarnAfter)) return;
@@ -229,10 +296,22 @@ internal sealed class Sweeper
         }
     }
 
+    // The cause of the failure may prevent this too. The task's own retries must not wait for it.
+    private async Task Record(Job job, Exception error)
+    {
+        if (job.Reported is not var (kind, id, name)) return;
+        var failure = new TaskFailure(kind, id, name, $"{_service.Node.Self}: {error.Message}", _time.GetUtcNow());
+        await TaskSummaries.Record(Store, failure with { IsLasting = error is CopyImpossibleException })
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     // The state of one task for one table on this node. Its times are values of Uptime.
     private sealed class Job(string description)
     {
         public string Description => description;
+
+        /// <summary>The task and table under which failures are stored, or null.</summary>
+        public (string Kind, string Id, string Name)? Reported { get; set; }
 
         public Task Running { get; set; } = Task.CompletedTask;
 

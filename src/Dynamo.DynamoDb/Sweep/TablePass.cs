@@ -10,79 +10,155 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     /// <summary>The task's name in its claim.</summary>
     public const string Name = "pass";
 
+    private const int PassesPerBusyInterval = 10, BackfillWorkers = 3;
+
     // The pass after a backfill follows once all writes that were in flight have timed out.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(15), BusyInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Runs or continues a pass if one is due and no other node has claimed it.</summary>
-    public Task Run(TableDefinition listed, CancellationToken cancel) =>
-        SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Id), async claim =>
-        {
-            if (await Reread(listed).ConfigureAwait(false) is not { } table) return;
-            var state = await store.ReadState(table.Id).ConfigureAwait(false);
-            if (state.NeedsBackfill(table) || state.IsDue(time.GetUtcNow()))
-                await Run(table, state, claim, cancel).ConfigureAwait(false);
-        });
+    /// <summary>The number of tables in the cluster. With many, routine passes are rarer in proportion.</summary>
+    public int Tables { get; init; } = 1;
 
-    private async Task Run(TableDefinition table, SweepState state, SweepClaim claim, CancellationToken cancel)
+    /// <summary>Runs, continues or joins a pass if one is due.</summary>
+    public async Task Run(TableDefinition listed, CancellationToken cancel)
     {
-        var isBackfill = state.NeedsBackfill(table);
+        var task = new StoredTask(store, listed.Id, time);
+        for (var continues = true; continues;)
+        {
+            continues = false;
+            if (await ReadDue(listed, task).ConfigureAwait(false) is not { } due) return;
+            TaskTotals? totals = null;
+            if (due.Scan is { } scan && (totals = await Join(due, task, scan, cancel).ConfigureAwait(false)) is null)
+                return;
+            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Id), async claim =>
+            {
+                if (await ReadDue(listed, task).ConfigureAwait(false) is not { } pass) return;
+                if (pass.Scan?.Id != due.Scan?.Id) continues = true;
+                else if (totals is not null) await Finish(pass, task, totals, cancel).ConfigureAwait(false);
+                else continues = await RunAlone(pass, task, claim, cancel).ConfigureAwait(false);
+            }).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<Pass?> ReadDue(TableDefinition listed, StoredTask task)
+    {
+        if (await Reread(listed).ConfigureAwait(false) is not { } table) return null;
+        var state = await store.ReadState(table.Id).ConfigureAwait(false);
+        return state.NeedsBackfill(table) || state.IsDue(time.GetUtcNow())
+            ? new Pass(table, state, await task.Read().ConfigureAwait(false))
+            : null;
+    }
+
+    private Task<TaskTotals?> Join(Pass pass, StoredTask task, SplitScan scan, CancellationToken cancel)
+    {
+        var table = pass.Table;
+        var (workers, ratio) = pass.IsBackfill ? (BackfillWorkers, SweepPace.Shared) : (1, SweepPace.Routine);
+        return new PartWorkers(task, scan, Page, IsWanted) { Workers = workers, PauseRatio = ratio }.Run(cancel);
+
+        Task<ScanCursor?> Page(PartPage part) => SweepPage(table, part.From, part.Totals, part.Last, cancel);
+
+        async Task<bool> IsWanted()
+        {
+            if (await Continued(table).ConfigureAwait(false) is not { } current) return false;
+            table = current;
+            return true;
+        }
+    }
+
+    // Returns whether the table is large, so that the rest of the pass has been split.
+    private async Task<bool> RunAlone(Pass pass, StoredTask task, SweepClaim claim, CancellationToken cancel)
+    {
+        var (table, state, stored) = pass;
         if (state.Progress is not { } progress || progress.LastIndexId != table.LastIndexId)
         {
             // Until every cache has the definition, nodes can still write items without the new terms.
-            if (isBackfill) await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
+            if (pass.IsBackfill) await catalog.Settle(table.Name).WaitAsync(cancel).ConfigureAwait(false);
             progress = new PassProgress(table.LastIndexId, default, new TableStatistics());
         }
 
-        var pace = new SweepPace(store, time, isBackfill ? SweepPace.Prompt : SweepPace.Routine);
-        while (await SweepPage(table, progress, cancel).ConfigureAwait(false) is { } next)
+        var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
+        var pace = new SweepPace(store, time, pass.IsBackfill ? SweepPace.Prompt : SweepPace.Routine);
+        while (await SweepPage(table, progress.Next, totals, last: null, cancel).ConfigureAwait(false) is { } next)
         {
+            if (store.IsLarge(totals.Items, next))
+            {
+                var kind = pass.IsBackfill ? TaskKinds.Backfill : TaskKinds.Check;
+                var split = new TaskState(kind, table.Name, pass.Subject) { Context = stored?.Context ?? default };
+                await task.Split(split, next, totals, state.Statistics.ItemCount).ConfigureAwait(false);
+                return true;
+            }
+
             progress = progress with { Next = next };
             if (!await pace.EndPage(cancel).ConfigureAwait(false)) continue;
-
-            // A new index needs a pass from the start.
-            var current = await Reread(table).ConfigureAwait(false);
-            if (current is null || current.LastIndexId != table.LastIndexId) return;
+            if (await Continued(table).ConfigureAwait(false) is not { } current) return false;
             table = current;
 
             // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
             var saved = await store.WriteState(table.Id, state with { Progress = progress }).ConfigureAwait(false);
-            if (saved is null || !await claim.Renew().ConfigureAwait(false)) return;
+            if (saved is null || !await claim.Renew().ConfigureAwait(false)) return false;
             state = saved;
         }
 
-        var isChanged = !progress.Counted.HasSameTotalsAs(state.Statistics);
-        var interval = isBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, pace.Worked);
-        var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, progress.Counted);
-        await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
+        totals.Worked = pace.Worked;
+        await Finish(pass with { State = state }, task, totals, cancel).ConfigureAwait(false);
+        return false;
+    }
 
-        // Every page was read with a definition that had these indexes, whichever node stores the state.
+    private async Task Finish(Pass pass, StoredTask task, TaskTotals totals, CancellationToken cancel)
+    {
+        var (table, state, stored) = pass;
+        var isChanged = !totals.Statistics.HasSameTotalsAs(state.Statistics);
+        var interval = pass.IsBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, totals.Worked);
+        var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, totals.Statistics);
+
+        // Every page was read with a definition that had these indexes. They are activated first, because the new state
+        // discards the scan's progress.
         foreach (var index in table.Indexes.Where(static index => index.IsBackfilling))
             await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
+        await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
+        await task.End(stored, cancel).ConfigureAwait(false);
     }
 
     // Passes become rarer while a table does not change, and work for about 0.5% of the time at most.
-    private static TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan worked) =>
-        TimeSpan.FromTicks(Math.Clamp(
+    private TimeSpan NextInterval(TimeSpan previous, bool isChanged, TimeSpan worked) => TimeSpan.FromTicks(Math.Min(
+        Math.Max(
             Math.Max(isChanged ? 0 : 4 * previous.Ticks, 200 * worked.Ticks),
-            BusyInterval.Ticks, SweepState.MaxInterval.Ticks));
+            BusyInterval.Ticks * Math.Max(1, Tables / PassesPerBusyInterval)),
+        SweepState.MaxInterval.Ticks));
 
-    private async Task<ScanCursor?> SweepPage(TableDefinition table, PassProgress progress, CancellationToken cancel)
+    private async Task<ScanCursor?> SweepPage(
+        TableDefinition table, ScanCursor from, TaskTotals totals, PartitionId? last, CancellationToken cancel)
     {
-        var page = await store.Scan(table.Bucket, progress.Next).ConfigureAwait(false);
+        var page = await store.Scan(table.Bucket, from, through: last).ConfigureAwait(false);
         List<KeyedValue> intact = [];
         foreach (var row in page.Items)
         {
             if (store.CorruptItems.Decode(table, row) is not { } item) continue;
-            progress.Counted.Add(table, item);
+            totals.Statistics.Add(table, item);
             intact.Add(row);
         }
 
-        await SweepStore.ForEach(intact, row => Reindexing.Correct(store, table, row), cancel).ConfigureAwait(false);
+        totals.Items += page.Items.Length;
+        await store.Change(intact, row => Reindexing.Correct(store, table, row), cancel).ConfigureAwait(false);
         return page.Next;
     }
+
+    // Returns the current definition, or null if it has a new index, which needs a pass from the start.
+    private async Task<TableDefinition?> Continued(TableDefinition table) =>
+        await Reread(table).ConfigureAwait(false) is { } current && current.LastIndexId == table.LastIndexId
+            ? current
+            : null;
 
     private async Task<TableDefinition?> Reread(TableDefinition table) =>
         await catalog.Read(table.Name).ConfigureAwait(false) is { IsDeleting: false } current && current.Id == table.Id
             ? current
             : null;
+
+    private sealed record Pass(TableDefinition Table, SweepState State, TaskState? Stored)
+    {
+        public bool IsBackfill => State.NeedsBackfill(Table);
+
+        public string Subject => $"{Name} {Table.LastIndexId} {State.DueAt.ToUnixTimeSeconds()}";
+
+        public SplitScan? Scan => Stored?.Subject == Subject ? Stored.Scan : null;
+    }
 }

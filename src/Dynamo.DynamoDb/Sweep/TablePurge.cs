@@ -10,49 +10,109 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
     public static bool IsDue(DeletedTable table, DateTimeOffset now) =>
         table.PurgedAt is not { } purgedAt || (now - purgedAt).Duration() >= SecondPassAfter;
 
-    /// <summary>Runs a pass if one is due and no other node has claimed it.</summary>
+    /// <summary>Runs or joins a pass if one is due.</summary>
     public async Task Run(DeletedTable listed, CancellationToken cancel)
     {
         // Every node queues every table, so most have been purged by the time that their turn comes.
-        var pace = new SweepPace(store, time, SweepPace.Prompt);
         var key = TableType.DeletedKey(listed.Id);
         if (await store.Read(key).ConfigureAwait(false) is not { } entry) return;
         var table = DeletedTable.Of(new KeyedValue(key, entry));
         if (!IsDue(table, time.GetUtcNow())) return;
-
-        await SweepClaim.Run(store, SweepStore.ClaimKey(TablePass.Name, table.Id), async claim =>
+        try
         {
-            var stateKey = SweepStore.StateKey(table.Id);
-            var state = await store.Read(stateKey).ConfigureAwait(false);
-            if (!await DeleteAll(table, claim, pace, cancel).ConfigureAwait(false)) return;
-            if (state is not null) await store.CompareAndSet(stateKey, state.Context, null).ConfigureAwait(false);
-            var next = table.PurgedAt is null ? (table with { PurgedAt = time.GetUtcNow() }).Encode() : null;
-            await store.CompareAndSet(key, entry.Context, next).ConfigureAwait(false);
-        }).ConfigureAwait(false);
-
-        // All nodes work on a backlog of small tables at once, so each takes only the share of a routine pass.
-        await pace.EndTask(cancel).ConfigureAwait(false);
-    }
-
-    // Returns whether the pass was complete.
-    private async Task<bool> DeleteAll(DeletedTable table, SweepClaim claim, SweepPace pace, CancellationToken cancel)
-    {
-        for (var from = default(ScanCursor); ;)
+            if (await TryFinish(table, entry, cancel).ConfigureAwait(false)) return;
+            await TryFinish(table, entry, cancel).ConfigureAwait(false);
+        }
+        catch (TaskSupersededException)
         {
-            var page = await store.Scan(table.Bucket, from).ConfigureAwait(false);
-
-            // A copy can bring the id back, and writes the definition before the items. Checking after the read
-            // therefore protects every item that it writes.
-            if (!page.Items.IsEmpty && !await IsStillDeleted(table).ConfigureAwait(false)) return false;
-            await SweepStore.ForEach(page.Items, Delete, cancel).ConfigureAwait(false);
-            if (page.Next is not { } next) return true;
-            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false))
-                return false;
-            from = next;
+            // The table is back, or another node has taken over.
         }
     }
 
-    private Task Delete(KeyedValue item) => store.CompareAndSet(item.Key, item.Found.Context, null);
+    // Returns false if the table is large, so that the rest of the pass has been split.
+    private async Task<bool> TryFinish(DeletedTable table, Found entry, CancellationToken cancel)
+    {
+        var task = new StoredTask(store, table.Id, time);
+        var subject = $"{TaskKinds.Purge} {table.DeletedAt.ToUnixTimeSeconds()} {table.PurgedAt?.ToUnixTimeSeconds()}";
+        var stored = await task.Read().ConfigureAwait(false);
+        var scan = stored?.Subject == subject ? stored.Scan : null;
+        if (scan is not null
+            && await new PartWorkers(task, scan, Page, () => IsStillDeleted(table)).Run(cancel).ConfigureAwait(false)
+                is null) return true;
+
+        var (pace, isSplit) = (new SweepPace(store, time, SweepPace.Prompt), false);
+        await SweepClaim.Run(store, SweepStore.ClaimKey(TablePass.Name, table.Id), async claim =>
+        {
+            var (state, totals) = (await store.ReadState(table.Id).ConfigureAwait(false), new TaskTotals());
+            if (scan is null && await DeleteAlone(table, totals, claim, pace, cancel).ConfigureAwait(false) is { } rest)
+            {
+                var split = new TaskState(TaskKinds.Purge, table.Id, subject) { Context = stored?.Context ?? default };
+                var width = store.WidthFor(totals.Items, rest);
+                await task.Split(split, rest, totals, state.Statistics.ItemCount, width).ConfigureAwait(false);
+                isSplit = true;
+                return;
+            }
+
+            await task.End(stored, cancel).ConfigureAwait(false);
+            if (!state.Context.IsEmpty)
+                await store.CompareAndSet(SweepStore.StateKey(table.Id), state.Context, null).ConfigureAwait(false);
+            var next = table.PurgedAt is null ? (table with { PurgedAt = time.GetUtcNow() }).Encode() : null;
+            await store.CompareAndSet(TableType.DeletedKey(table.Id), entry.Context, next).ConfigureAwait(false);
+        }).ConfigureAwait(false);
+
+        // All nodes work on a backlog of small tables at once, so each takes only the share of a routine pass.
+        if (!isSplit) await pace.EndTask(cancel).ConfigureAwait(false);
+        return !isSplit;
+
+        Task<ScanCursor?> Page(PartPage part) => DeletePage(table, part, cancel);
+    }
+
+    // Returns null once all items are deleted, or the position at which the table has turned out to be large.
+    private async Task<ScanCursor?> DeleteAlone(
+        DeletedTable table, TaskTotals totals, SweepClaim claim, SweepPace pace, CancellationToken cancel)
+    {
+        var last = new PartitionId(store.Node.Ring.PartitionCount - 1);
+        var page = new PartPage(default, last, totals, static () => null, EndStep);
+        while (await DeletePage(table, page, cancel).ConfigureAwait(false) is { } next)
+        {
+            if (store.CanSplit) return next;
+            page = page with { From = next };
+        }
+
+        return null;
+
+        async Task EndStep()
+        {
+            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false))
+                throw new TaskSupersededException();
+        }
+    }
+
+    // The check lists all tables, so one covers the keys of many reads.
+    private async Task<ScanCursor?> DeletePage(DeletedTable table, PartPage part, CancellationToken cancel)
+    {
+        List<(Key Key, ReadOnlyMemory<byte> Context)> items = [];
+        ScanCursor? next = part.From;
+        while (next is { } from && items.Count <= store.Limits.SmallTableItems)
+        {
+            var page = await store.Scan(table.Bucket, from, through: part.Last).ConfigureAwait(false);
+            items.AddRange(page.Items.Select(static item => (item.Key, item.Found.Context)));
+            if ((next = page.Next) is not null) await part.EndStep().ConfigureAwait(false);
+        }
+
+        // A copy can bring the id back, and writes the definition before the items. Checking after the reads therefore
+        // protects every item that it writes.
+        if (items.Count > 0 && !await IsStillDeleted(table).ConfigureAwait(false)) throw new TaskSupersededException();
+        foreach (var step in items.Chunk(store.Limits.PageSize))
+        {
+            await store.Change(step, item => store.CompareAndSet(item.Key, item.Context, null), cancel)
+                .ConfigureAwait(false);
+            if (step.Length < items.Count) await part.EndStep().ConfigureAwait(false);
+        }
+
+        part.Totals.Items += items.Count;
+        return next;
+    }
 
     private async Task<bool> IsStillDeleted(DeletedTable table) =>
         await store.Read(TableType.DeletedKey(table.Id)).ConfigureAwait(false) is not null

@@ -38,6 +38,12 @@ internal sealed class TableStatistics
         }
     }
 
+    /// <summary>Adds the counts of other partitions.</summary>
+    public void Add(TableStatistics other)
+    {
+        foreach (var (id, (count, bytes)) in other._totals) Add(id, bytes, count);
+    }
+
     public bool HasSameTotalsAs(TableStatistics other) => _totals.SequenceEqual(other._totals);
 
     public void Write(WireWriter to)
@@ -51,9 +57,9 @@ internal sealed class TableStatistics
         }
     }
 
-    private void Add(int id, int bytes)
+    private void Add(int id, long bytes, long count = 1)
     {
         var total = _totals.GetValueOrDefault(id);
-        _totals[id] = (total.ItemCount + 1, total.SizeBytes + bytes);
+        _totals[id] = (total.ItemCount + count, total.SizeBytes + bytes);
     }
 }

@@ -55,6 +55,8 @@ internal sealed class TableCluster
     /// <summary>Whether each process starts its sweep.</summary>
     public bool Sweeps { get; init; } = true;
 
+    public SweepLimits Limits { get; init; } = new();
+
     public long Now => Simulator.Now;
 
     /// <summary>The microseconds by which a node's clock can be wrong.</summary>

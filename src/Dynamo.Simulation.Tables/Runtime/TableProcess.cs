@@ -28,6 +28,7 @@ internal sealed class TableProcess : INodeLayer, ILogger
             StreamRetention = settings.StreamRetention,
             Replicator = { RemoveMarkersEvery = cluster.RemoveMarkersEvery },
         };
+        Service.Sweeper.Limits = cluster.Limits;
         if (cluster.Sweeps) StartSweep();
     }
 

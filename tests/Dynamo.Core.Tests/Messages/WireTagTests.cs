@@ -25,7 +25,7 @@ public class WireTagTests
         AssertCases<RequestTag>(
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
-                typeof(VersionLimitRequest)]),
+                typeof(VersionLimitRequest), typeof(BulkWriteRequest)]),
             WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }
@@ -72,7 +72,7 @@ public class WireTagTests
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
-            + " PublishChanges=240 EncryptionGet=251 EncryptionGetReply=252",
+            + " BulkVote=235 PublishChanges=240 EncryptionGet=251 EncryptionGetReply=252",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"
@@ -95,7 +95,7 @@ public class WireTagTests
             "Agree=0 Guard=1 Idle=2 IdleSync=3 Fence=4 Verify=5 Remove=6 Release=7", Numbers<ReapStage>());
         Assert.Equal("None=0 Absent=1 Exists=2 Unchanged=3", Numbers<WriteCondition>());
         Assert.Equal(
-            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8 Clear=9",
+            "Read=0 ReadIfAgreed=1 Write=2 ReadVersion=3 Lock=4 Apply=5 Discard=6 Swap=7 Range=8 Clear=9 Bulk=32",
             Numbers<OperationKind>());
         Assert.Equal(12, (int)CallStatus.Backlogged);
         Assert.Equal("Same=0 Different=1 Truncated=2 Abstained=3", Numbers<RangeCheckResult>());

@@ -96,7 +96,7 @@ public sealed class RestoreTests(SweptNode node) : RecoveryTest(node)
     }
 
     [Fact]
-    public async Task An_interrupted_restore_begins_again_in_another_bucket()
+    public async Task An_interrupted_restore_continues_in_its_bucket()
     {
         var table = await RecoverableTable();
         var restored = await Restore(table, "'UseLatestRestorableTime':true");
@@ -109,14 +109,43 @@ public sealed class RestoreTests(SweptNode node) : RecoveryTest(node)
         await Fill(restored);
 
         Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
-        Assert.Contains(await Catalog.ListDeleted(), deleted => deleted.Id == first);
+        Assert.Equal(first, (await Catalog.Describe(restored)).Id);
     }
 
     [Fact]
-    public async Task A_write_with_an_unknown_outcome_is_repeated_with_its_token()
+    public async Task A_restore_that_began_without_stored_progress_begins_again_in_another_bucket()
     {
         var restored = await Restore(await RecoverableTable(), "'UseLatestRestorableTime':true");
-        Node.Once(static request => request is CommitRequest, static async execute =>
+        var first = await Catalog.TryChange(await Catalog.Describe(restored), static current =>
+            current with { Filling = current.Filling! with { IsStarted = true } });
+
+        Assert.Equal(["a=1", "b=1"], await Filled(restored));
+        Assert.Contains(await Catalog.ListDeleted(), deleted => deleted.Id == first!.Id);
+    }
+
+    [Fact]
+    public async Task A_small_restore_writes_each_item_once_and_no_late_copy_of_that_write_takes_effect()
+    {
+        var table = await RecoverableTable();
+        var time = await LatestTime(table);
+        foreach (var key in (string[])["a", "a", "c"]) await Client.Put(table, key, "2");
+        var restored = await Restore(table, $"'RestoreDateTime':{time}");
+        await Fill(restored);
+        var writes = Node.Requests.OfType<BulkWriteRequest>().ToList();
+        await Client.Put(restored, "a", "3");
+        await Client.Delete(restored, "b");
+
+        foreach (var write in writes) Assert.IsType<ConditionFailed>(await Node.Service.Node.Execute(write));
+
+        Assert.Equal(2, writes.Sum(static write => write.Rows.Length));
+        Assert.Equal(["a=3"], await Client.Items(restored));
+    }
+
+    [Fact]
+    public async Task A_write_with_an_unknown_outcome_is_repeated()
+    {
+        var restored = await Restore(await RecoverableTable(), "'UseLatestRestorableTime':true");
+        Node.Once(static request => request is BulkWriteRequest, static async execute =>
         {
             await execute();
             return InterceptedNode.Unknown;
@@ -125,8 +154,8 @@ public sealed class RestoreTests(SweptNode node) : RecoveryTest(node)
         await Fill(restored);
 
         Assert.Equal(["a=1", "b=1"], await Client.Items(restored));
-        Assert.Contains(
-            Node.Requests.OfType<CommitRequest>().CountBy(static commit => commit.Token!), static n => n.Value == 2);
+        var writes = Node.Requests.OfType<BulkWriteRequest>();
+        Assert.Contains(writes.CountBy(static write => write.Rows[0].Key), static n => n.Value == 2);
     }
 
     [Fact]

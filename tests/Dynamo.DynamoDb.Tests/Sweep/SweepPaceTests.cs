@@ -38,6 +38,24 @@ public sealed class SweepPaceTests
         Assert.False(activity.IsBusy);
     }
 
+    [Fact]
+    public void The_share_of_background_work_falls_while_requests_are_delayed_and_then_recovers()
+    {
+        var headroom = new Headroom(_time, TimeSpan.FromMilliseconds(50));
+        Assert.Equal([1, 0.05, 1], [After(latency: 5), After(latency: 80), After(latency: 5)]);
+
+        double After(int latency)
+        {
+            for (var i = 0; i < 600; i++)
+            {
+                _time.Advance(TimeSpan.FromMilliseconds(5));
+                headroom.OnRequest(TimeSpan.FromMilliseconds(latency));
+            }
+
+            return headroom.Share;
+        }
+    }
+
     private bool Pauses(SweepStore store)
     {
         var pace = new SweepPace(store, _time, SweepPace.Prompt);

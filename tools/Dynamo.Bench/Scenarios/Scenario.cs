@@ -109,6 +109,14 @@ internal sealed record Scenario(
         {
             Schedule = DynamoDbScenario.Schedule,
         },
+        new("dynamodb-tasks", false, "restores and a backfill, against the time to load the table", TasksScenario.Round)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new("dynamodb-queue", false, "Query for the head of a queue, behind its tombstones", QueueScenario.Round)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
         new(
             "availability", false, "500 requests a second while nodes freeze, restart, crash and join, beside etcd",
             AvailabilityScenario.Round)
@@ -224,6 +232,8 @@ internal sealed record Scenario(
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
         StreamsScenario.Comparison,
+        .. TasksScenario.Comparisons,
+        QueueScenario.Comparison,
         .. ColdScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
@@ -241,6 +251,8 @@ internal sealed record Scenario(
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
         .. RegionsScenario.Limits,
+        .. TasksScenario.Limits,
+        QueueScenario.Limit,
         .. OverloadScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,

@@ -44,6 +44,7 @@ internal sealed class Proposer(ConsensusNode node, ConsensusGroup group)
         // Competing publishers repeat each other's clears, which a read can confirm.
         var needsRound = kind == OperationKind.Clear ? node.Unpublished.Contains(key) : kind >= OperationKind.Write;
         if (kind == OperationKind.Range) new RangeRead(node, group, key, pending).Start();
+        else if (kind == OperationKind.Bulk) new BulkProposer(node, group, key, pending).Start();
         else if (pending.Operation is { IsWrite: true, Capture.Log: var log } && node.Unpublished.IsFull(key, log))
             pending.Respond(node, CallStatus.Backlogged);
         else if (needsRound || !group.IsVoting || IsBusyWith(key)) Enqueue(key, pending);

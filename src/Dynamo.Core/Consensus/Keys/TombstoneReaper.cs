@@ -11,22 +11,37 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 {
     private const int MaxTracked = 10_000, MaxBatch = 256;
 
+    // Range reads pay for every tombstone that they pass, so beyond this number the oldest are reaped early.
+    private const int MaxWaiting = 4_096;
+
     private static readonly TimeSpan ExpiryRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HurryEvery = TimeSpan.FromMilliseconds(100);
 
     private readonly Dictionary<Key, (Instant At, bool IsTombstone)> _dueAt = [];
     private readonly SortedSet<int> _vetoed = [];
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
 
-    // The earliest time at which a row is due that did not fit in the table.
+    // The earliest time at which a value expires that did not fit in the table.
     private Instant _rescanAt = Instant.Never;
-    private int _timeouts;
+    private int _timeouts, _tombstones;
+    private Instant _nextHurry;
+    private readonly TombstoneOverflow _overflow = new(node, group);
 
     // The start of the latest prefetch. Rows that have become due since then wait for the next batch.
     private Instant _plannedAt = Instant.Never;
 
     // Whether expired values are waiting because the node has reached its limit of background rounds.
     private bool _hasExpiryBacklog;
+
+    /// <summary>Whether the table can take another page of tombstones.</summary>
+    public bool HasRoom => _dueAt.Count + GroupRows.PageSize <= 2 * MaxTracked;
+
+    private int WaitingLimit => group.VoterIndex == 0 ? MaxWaiting : 2 * MaxWaiting;
+
+    private bool MayReap => group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
+
+    private bool IsCrowded => _tombstones > MaxWaiting && _tombstones > WaitingLimit && MayReap;
 
     private bool Reaps => Node.Settings.ReapEvery > TimeSpan.Zero;
 
@@ -44,15 +59,18 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
         // Values that expire in the future get only half of the table, so that they cannot crowd out the rest.
         var limit = isTombstone || dueAt <= Node.Now ? 2 * MaxTracked : MaxTracked;
-        if (dueAt == Instant.Never)
-        {
-            _dueAt.Remove(key);
-        }
-        else if (_dueAt.Count < limit || _dueAt.ContainsKey(key))
+        var wasTracked = Forget(key);
+        if (dueAt == Instant.Never) return;
+        if (_dueAt.Count < limit || wasTracked)
         {
             dueAt += Interval * 2 * group.VoterIndex;
             _dueAt[key] = (dueAt, isTombstone);
-            if (_batch.IsEmpty) WakeBy(dueAt + Interval);
+            if (isTombstone) _tombstones++;
+            if (_batch.IsEmpty) WakeBy(IsCrowded ? Node.Now + HurryEvery : dueAt + Interval);
+        }
+        else if (isTombstone)
+        {
+            _overflow.Add(key);
         }
         else
         {
@@ -77,11 +95,14 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     {
         base.Stop();
         _dueAt.Clear();
+        _tombstones = 0;
+        _overflow.Stop();
         _batch = [];
     }
 
     public override void OnTimer()
     {
+        if (IsCrowded && Node.Now >= _nextHurry) HurryOldest();
         if (!TryPrefetch(PlanDue)) return;
         ForgetRequest();
         _timeouts = _batch.IsEmpty ? 0 : _timeouts + 1;
@@ -121,9 +142,29 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
         // A full batch suggests that more tombstones are due. Its vetoed keys have been postponed already.
         var hasBacklog = batch.Length == MaxBatch && !agreed.IsEmpty;
-        WakeAfter(hasBacklog ? Node.Settings.SyncPause / Node.BackgroundShare() : NextAttemptDelay);
+
+        // A throttled reaper would fall behind the clients that delete.
+        WakeAfter(hasBacklog ? Node.Settings.SyncPause / (IsCrowded ? 1 : Node.BackgroundShare())
+            : NextAttemptDelay);
         for (var i = 0; i < batch.Length; i++)
             if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
+    }
+
+    private bool Forget(Key key)
+    {
+        if (!_dueAt.Remove(key, out var old)) return false;
+        if (old.IsTombstone) _tombstones--;
+        return true;
+    }
+
+    // The newest stay, because writers may be about to compare their versions.
+    private void HurryOldest()
+    {
+        _nextHurry = Node.Now + HurryEvery;
+        var waiting = _dueAt.Where(row => row.Value.IsTombstone && row.Value.At > Node.Now).ToList();
+        if (_tombstones - waiting.Count >= MaxBatch) return;
+        var oldest = waiting.OrderByDescending(static row => row.Value.At.Microseconds).Skip(MaxWaiting / 2);
+        foreach (var (key, _) in oldest) _dueAt[key] = (Node.Now, true);
     }
 
     private FetchPlan PlanDue()
@@ -139,7 +180,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private ImmutableArray<Tombstone> CollectDue(out Instant nextDue)
     {
         var (now, batch) = (Node.Now, ImmutableArray.CreateBuilder<Tombstone>());
-        var mayReap = group.Configuration.Voters.All(voter => Node.IsReachable(voter.Node));
+        var mayReap = MayReap;
         var dueBy = Instant.Min(now, _plannedAt);
         _plannedAt = Instant.Never;
         nextDue = Instant.Never;
@@ -169,7 +210,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
             _dueAt[key] = (now + Interval, isTombstone);
             if (read is { HasContent: false } row)
             {
-                if (!row.Exists) _dueAt.Remove(key);
+                if (!row.Exists) Forget(key);
                 else if (mayReap) batch.Add(new Tombstone(key, row.Accepted));
                 continue;
             }

@@ -29,7 +29,8 @@ internal static class Polls
                     : new OccupancyReply(get.Id, [], []));
                 break;
             case FindCandidates find when TypeOf(find.Request.Range.Bucket) is { } type:
-                new CandidatePoll(node, type, find).Start();
+                if (find.Request.IsLocal) node.Send(from, LocalCandidates.Read(node, table.OfType(type.Name)!, find));
+                else new CandidatePoll(node, type, find).Start();
                 break;
             case FindCandidates:
                 node.Send(from, CandidatePoll.Failure(request.Id));

@@ -24,6 +24,10 @@ internal static class FetchPlans
         RangeCheck check when groups.Find(check.Partition) is { } group =>
             Range(group, check.Partition, check.Range, check.Count + RangeRead.MaxExtraRows, withValues: false),
         TermsGet get => Terms(get),
+        FindCandidates { Request.IsLocal: true } find when node.View is { } view =>
+            Terms(LocalCandidates.RequestFor(find, view)),
+        BulkVote vote when groups.Find(vote.First) is { } group => Rows(
+            ReadLane.Scan, group.Id.Partition, [.. vote.Page.Rows.Select(static row => row.Key)], !vote.IsAccept),
         OccupancyGet get => Occupancy(get, node, groups),
         TombstoneCheck check => Tombstones(check.Group, check.Tombstones),
         TombstoneRemove remove => Tombstones(remove.Group, remove.Tombstones),

@@ -27,6 +27,9 @@ internal sealed record ConsistentOperation(
     /// <summary>The range to read.</summary>
     public SortRange? Range { get; init; }
 
+    /// <summary>The rows of a bulk write.</summary>
+    public RangeRows? Page { get; init; }
+
     /// <summary>The most rows of the range to read.</summary>
     public int Limit { get; init; }
 
@@ -43,7 +46,9 @@ internal sealed record ConsistentOperation(
     public bool IsTransactional => Kind > OperationKind.Write;
 
     /// <summary>The protocol level that the operation needs.</summary>
-    public int Level => (Capture ?? Intent?.Capture) is not null ? LogId.Level : IsTransactional ? 7 : 6;
+    public int Level => Page is not null ? BulkWriteRequest.Level
+        : Capture is { LeavesStub: true } ? LogId.SpillLevel : Intent is { IsIndexed: true } ? Intent.IndexedLevel
+        : (Capture ?? Intent?.Capture) is not null ? LogId.Level : IsTransactional ? 7 : 6;
 
     /// <summary>Returns the operation that applies or discards an intent.</summary>
     public static ConsistentOperation Resolve(Intent intent, bool isCommitted) =>
@@ -92,8 +97,12 @@ internal enum OperationKind
 
     /// <summary>
     /// Removes a log's pending changes up to a version. It keeps the key's version, and ignores locks.
+    /// With <see cref="Capture.LeavesStub"/>, a stub takes their place.
     /// </summary>
     Clear,
+
+    /// <summary>The prepare of a bulk write, or its accept if the version is a prepared ballot.</summary>
+    Bulk = 32,
 }
 
 /// <summary>The identity of one attempt to forward a write, which a voter executes or rejects at most once.</summary>

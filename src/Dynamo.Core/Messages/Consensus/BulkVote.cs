@@ -1,0 +1,11 @@
+namespace Dynamo.Core;
+
+/// <summary>A prepare or an accept for many keys of one group. The response is a <see cref="PaxosReply"/>.</summary>
+/// <param name="Id">The request id.</param>
+/// <param name="First">The first key, which identifies the group.</param>
+/// <param name="Ballot">The ballot.</param>
+/// <param name="Page">The keys, with their records in an accept and with empty ones in a prepare.</param>
+internal sealed record BulkVote(RequestId Id, Key First, Ballot Ballot, RangeRows Page) : Message
+{
+    public bool IsAccept => Page.Rows is [{ Record.IsEmpty: false }, ..];
+}

@@ -1,0 +1,122 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Processes;
+using Dynamo.Bench.Scenarios.Availability;
+
+namespace Dynamo.Bench.Scenarios;
+
+/// <summary>Measures restores and a backfill against BatchWriteItem, and the latency of another table.</summary>
+/// <remarks>--keys sets the table's size, and the overwritten table has a fortieth of it.</remarks>
+internal static class TasksScenario
+{
+    private const int DefaultItems = 200_000, Overwrites = 10;
+    private const string Loading = "task load", Restore = "task restore", Backfill = "task backfill";
+    private const string Busy = "task restore under load", Latest = "task restore latest", Undo = "task restore undo";
+    private const string Seconds = "seconds", Cpu = "cpu_seconds";
+
+    public static IEnumerable<Comparison> Comparisons =>
+    [
+        new(Backfill, Loading, Seconds, Goal.AtMost(2)),
+        new(Restore, Loading, Seconds, Goal.AtMost(0.5)),
+        new(Undo, Latest, Cpu, Goal.AtMost(3)),
+    ];
+
+    public static IEnumerable<Limit> Limits => [new(Backfill, EventRecord.P999, 300), new(Busy, EventRecord.P999, 300)];
+
+    public static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var items = env.Peers.Keys ?? DefaultItems;
+        await using var fleet = await NodeFleet.Start(
+            env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
+        using var calls = new TableCalls(fleet, cancel);
+        await using var small = await Create("small", items / 40);
+        await using var large = await Create("large", items);
+        await using var other = await Create("other", 1_000);
+        await other.Fill(env.Nodes, cancel);
+        await small.Fill(env.Nodes, cancel);
+        var before = await EnableRecovery("small");
+        for (var i = 0; i < Overwrites; i++) await small.Fill(env.Nodes, cancel);
+        for (var (i, began) = (0, Stopwatch.GetTimestamp()); Elapsed(began) < env.WarmUp / 3.0; i++)
+            await RestoreTo("small", $"warm-up-{i}", before);
+
+        yield return await Measure(Loading, () => large.Fill(env.Nodes, cancel));
+        var loaded = await EnableRecovery("large");
+        yield return await Measure(Restore, () => RestoreTo("large", "restored", loaded));
+        await calls.CheckCount("'TableName':'restored'", items);
+        other.Begin(env.Nodes);
+        yield return await MeasureUnderLoad(Backfill, AddIndex);
+        yield return await MeasureUnderLoad(Busy, () => RestoreTo("large", "busy", loaded));
+        await other.Stop();
+        await calls.CheckCount("'TableName':'large','IndexName':'by-key'", items);
+
+        // The sweep's passes over the large tables would count towards the CPU time.
+        while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
+        yield return await Measure(Latest, () => RestoreTo("small", "latest", "'UseLatestRestorableTime':true"));
+        yield return await Measure(Undo, () => RestoreTo("small", "earlier", before));
+        await calls.CheckCount("'TableName':'earlier'", items / 40);
+
+        async Task<BalancedLoad> Create(string name, int count)
+        {
+            var workload = new TableWorkload(hasStream: false) { Name = name };
+            var load = new BalancedLoad(workload, calls.Nodes, count) { PerSecond = 200 };
+            await workload.Create(load, calls.Nodes[0], cancel);
+            return load;
+        }
+
+        // Returns the member of a restore request for the present state.
+        async Task<string> EnableRecovery(string table)
+        {
+            while (true)
+            {
+                var response = await calls.Call(
+                    "UpdateContinuousBackups",
+                    $"'TableName':'{table}','PointInTimeRecoverySpecification':{{'PointInTimeRecoveryEnabled':true}}");
+                await Task.Delay(TimeSpan.FromSeconds(1), cancel);
+                if (response.GetProperty("ContinuousBackupsDescription").GetProperty("PointInTimeRecoveryDescription")
+                    .TryGetProperty("LatestRestorableDateTime", out var time)) return $"'RestoreDateTime':{time}";
+            }
+        }
+
+        async Task RestoreTo(string source, string target, string when)
+        {
+            await calls.Call(
+                "RestoreTableToPointInTime", $"'SourceTableName':'{source}','TargetTableName':'{target}',{when}");
+            await calls.UntilActive(target);
+        }
+
+        async Task AddIndex()
+        {
+            await calls.Call("UpdateTable", """
+                'TableName':'large','AttributeDefinitions':[{'AttributeName':'pk','AttributeType':'S'}],
+                'GlobalSecondaryIndexUpdates':[{'Create':{'IndexName':'by-key','Projection':{'ProjectionType':'ALL'},
+                  'KeySchema':[{'AttributeName':'pk','KeyType':'HASH'}]}}]
+                """);
+            await calls.UntilActive("large");
+        }
+
+        async Task<Sample> Measure(string name, Func<Task> work) => new(name, await Figures(work));
+
+        async Task<Sample> MeasureUnderLoad(string name, Func<Task> work)
+        {
+            (string, double)[] figures = [];
+            var record = await other.Record(async () => figures = await Figures(work), cancel);
+            return record.ToSample(name).With(figures);
+        }
+
+        async Task<(string, double)[]> Figures(Func<Task> work)
+        {
+            var (began, cpu) = (Stopwatch.GetTimestamp(), fleet.Processor);
+            await work();
+            using var node = Process.GetProcessById(fleet.ProcessOf(0).Id);
+            return
+            [
+                (Seconds, Elapsed(began)), (Cpu, (fleet.Processor - cpu).TotalSeconds),
+                ("node_peak_mib", node.PeakWorkingSet64 / (double)(1 << 20)),
+            ];
+        }
+    }
+
+    private static double Elapsed(long since) => Stopwatch.GetElapsedTime(since).TotalSeconds;
+}
