@@ -107,6 +107,20 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
     /// <inheritdoc/>
     public Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition) => ImportedWrite.For(Service, definition);
 
+    /// <inheritdoc/>
+    public async Task<Outcome?> RebuildIndexes()
+    {
+        try
+        {
+            await new IndexConversion(Service).AfterLoss().ConfigureAwait(false);
+            return null;
+        }
+        catch (ApiException error)
+        {
+            return new NotReady($"Partitioned indexes have not been reset yet. Repeat the request. {error.Message}");
+        }
+    }
+
     /// <summary>Stops the sweep, rejects new requests and waits for in-flight ones. Call it before disposing.</summary>
     /// <param name="limit">Stops waiting when cancelled.</param>
     public Task Drain(CancellationToken limit) => Task.WhenAll(_dispatcher.Drain(limit), _stopping.CancelAsync());
@@ -126,6 +140,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         new(node, http.Time, http.Log, settings.RequestTimeout, region)
         {
             StreamRetention = settings.StreamRetention,
+            PartitionIndexesFrom = settings.PartitionIndexesFrom,
             Admission = new TableAdmission(node, http.Time, settings, http.MaxConcurrentRequests),
         };
 

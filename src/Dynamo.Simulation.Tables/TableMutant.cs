@@ -17,6 +17,7 @@ internal abstract class TableMutant : Mutant
             static _ => new BackfillSkipsWrite()),
         new("trim-during-restore", Simulations.Tables, "a log is trimmed although a restore holds it",
             static _ => new TrimDuringRestore()),
+        .. EntryMutant.Bugs,
     ];
 
     private readonly AsyncLocal<string?> _operation = new();

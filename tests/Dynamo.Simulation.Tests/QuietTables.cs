@@ -15,7 +15,8 @@ internal sealed class QuietTables
 
     public Simulator Simulator => Cluster.Simulator;
 
-    public DynamoDbService Service => ((TableProcess)Simulator.Nodes.First(static n => n.Layer is not null).Layer!).Service;
+    public DynamoDbService Service =>
+        ((TableProcess)Simulator.Nodes.First(static n => n.Layer is not null).Layer!).Service;
 
     public static SimulationEnvironment Of(int nodes, int partitions = 16) => new()
     {
@@ -49,9 +50,9 @@ internal sealed class QuietTables
     });
 
     /// <summary>Creates <see cref="Source"/>, with items that each have their own partition key.</summary>
-    public async Task Fill(int items, long ttl = 0, bool hasIndex = false)
+    public async Task Fill(int items, long ttl = 0, string? indexKind = null)
     {
-        await Cluster.Insist("CreateTable", Source.Create(hasIndex, hasStream: false));
+        await Cluster.Insist("CreateTable", Source.Create(indexKind is not null, hasStream: false, indexKind));
         var put = new KeyAccess("h00", AccessKind.Put) { Ttl = ttl };
         await SweepStore.ForEach(
             Enumerable.Range(1, items),

@@ -21,7 +21,9 @@ public class TableTaskTests(ITestOutputHelper output)
         Assert.InRange(twelve, 0, three / 3);
 
         // The disks are the bottleneck.
-        static double Seconds(int nodes) => Run(Of(nodes, 256) with { RowTime = TimeSpan.FromMilliseconds(2) }, async t =>
+        static SimulationEnvironment Slow(int nodes) => Of(nodes, 256) with { RowTime = TimeSpan.FromMilliseconds(2) };
+
+        static double Seconds(int nodes) => Run(Slow(nodes), async t =>
         {
             await t.Fill(20_000);
             await BeginRestore(t);
@@ -105,7 +107,7 @@ public class TableTaskTests(ITestOutputHelper output)
 
         static double PerSecond(int tables) => Run(Of(6, 256), async t =>
         {
-            await SweepStore.ForEach(Enumerable.Range(0, tables).Select(static i => new Requests($"table-{i}")), Create, default);
+            await SweepStore.ForEach(Enumerable.Range(0, tables), i => Create(new Requests($"table-{i}")), default);
             await t.Cluster.Delay(300 * Second);
             return await t.Count(() => t.Cluster.Delay(300 * Second)) / 300.0;
 

@@ -110,7 +110,7 @@ internal sealed class BenchCommand : RootCommand
 
     private readonly Option<int> _nodes = new("--nodes")
     {
-        Description = "Nodes per cluster for compare, availability and dynamodb-patterns: 3 to 9.",
+        Description = "Nodes per cluster for compare, availability and the dynamodb scenarios: 3 to 12.",
         DefaultValueFactory = static _ => 3,
         HelpName = "N",
     };
@@ -221,7 +221,7 @@ internal sealed class BenchCommand : RootCommand
         var rest = parse.GetValue(_rest) ?? (isQuick ? 10 : 180);
         if (rest is < 0 or > 3600) error = "--rest must be 0 to 3600.";
         var nodes = parse.GetValue(_nodes);
-        if (nodes is < 3 or > 9) error = "--nodes must be 3 to 9.";
+        if (nodes is < 3 or > 12) error = "--nodes must be 3 to 12.";
         if (parse.GetValue(_node) is not { } node || parse.GetValue(_load) is not { } load || parse.GetValue(_tool) is not { } tool)
             return UsageError("No programs to measure were specified; start this with ./build.sh bench.");
         string[] otherBuilds = [.. (parse.GetValue(_beside) ?? []).Select(static path => Path.GetFullPath(path))];

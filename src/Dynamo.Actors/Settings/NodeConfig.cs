@@ -342,6 +342,7 @@ public sealed record NodeConfig
         var settings = new NodeSettings
         {
             RequestTimeout = reader.Duration("dynamo.requests.timeout", millisecond, TimeSpan.FromHours(1)),
+            PartitionIndexesFrom = (int)reader.Number("dynamo.dynamodb.partition-indexes-from", 1, 10_000),
             StreamRetention = reader.Duration(
                 "dynamo.dynamodb.stream-retention", TimeSpan.FromMinutes(1), TimeSpan.FromDays(35)),
             ReplicaTimeout = reader.Duration("dynamo.requests.replica-timeout", millisecond, TimeSpan.FromMinutes(1)),

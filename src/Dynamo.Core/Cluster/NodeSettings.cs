@@ -12,6 +12,9 @@ public sealed record NodeSettings
     /// <summary>The time for which the records of a DynamoDB stream stay, 1 min..35 days; 24 h by default.</summary>
     public TimeSpan StreamRetention { get; init; } = TimeSpan.FromHours(24);
 
+    /// <summary>The number of members from which a table's new global indexes are partitioned.</summary>
+    internal int PartitionIndexesFrom { get; init; } = 10;
+
     /// <summary>The time after which a fallback replaces a slow replica, 1 ms..1 min; 500 ms by default.</summary>
     public TimeSpan ReplicaTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 

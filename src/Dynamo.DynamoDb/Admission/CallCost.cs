@@ -12,7 +12,8 @@ internal static class CallCost
 
     /// <summary>Returns the cost of a write. Publishing its change takes about as much work again.</summary>
     public static int Of(ItemWrite write) =>
-        (1 + (write.Parameters.Attributes.Size / BytesPerUnit)) * (write.Table.IsCapturing ? 2 : 1);
+        (1 + (write.Parameters.Attributes.Size / BytesPerUnit)) * (write.Table.IsCapturing ? 2 : 1)
+        + (write.Table.HasBuilds ? write.Table.Builds.Count() : 0);
 
     /// <summary>Returns the cost of a page that has evaluated the given items.</summary>
     public static int OfPage(int items, long bytes) =>

@@ -46,6 +46,14 @@ internal sealed class RestoreRequest
             table = index.AddTo(table, [.. source.Attributes], needsBackfill: false);
         }
 
-        return table;
+        // The sweep converts a partitioned index once the table has its items.
+        return table with
+        {
+            Indexes = [.. table.Indexes.Select(index => index with
+            {
+                Build = null,
+                InitialKind = IndexKinds.Inherited(source, source.FindIndex(index.Name)!),
+            })],
+        };
     }
 }

@@ -2,7 +2,7 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Reads the items of a secondary index for one call.</summary>
 /// <remarks>
-/// The nodes' local indexes only supply candidates. Each item is read linearizably, by the query itself if its voters
+/// Polls and entries only supply candidates. Each item is read linearizably, by the query itself if its voters
 /// agree, and checked against its term. A result thus never has an outdated item, or a write that was not chosen.
 /// </remarks>
 internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefinition index, bool isConsistent)
@@ -22,7 +22,10 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
             IsDescending = isDescending,
             After = StartOf(exclusiveStart),
         };
-        if (!index.IsLocal) return Find(range, partition: null, limit);
+        var entries = index.Build is { State: BuildState.Ready }
+            ? new EntryCandidates(call, table, index, IndexTerms.PartitionPrefixOf(index, keys))
+            : null;
+        if (!index.IsLocal) return Find(range, partition: null, limit, entries);
 
         var key = table.KeyOfPartition(keys.Partition[0]);
         return isConsistent ? Sort(key, range, limit) : Find(range, call.Node.Ring.PartitionOf(key), limit);
@@ -49,13 +52,14 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
                 ?? throw ApiException.Validation("The provided starting key is invalid"),
             table.KeyOfItem(exclusiveStart).Name.ToArray());
 
-    private async IAsyncEnumerable<Item> Find(IndexRange range, PartitionId? partition, int limit)
+    private async IAsyncEnumerable<Item> Find(
+        IndexRange range, PartitionId? partition, int limit, EntryCandidates? entries = null)
     {
         for (var wanted = limit; ;)
         {
             var pageSize = Math.Min(wanted, FindRequest.MaxPageSize);
-            var page = await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition)
-                .ConfigureAwait(false);
+            var page = (entries is null ? null : await entries.Find(range, pageSize).ConfigureAwait(false))
+                ?? await Candidates.Find(call.Node, range, pageSize, call.Remaining, partition).ConfigureAwait(false);
             var readAhead = new Queue<StoredItem?>();
             for (var i = 0; i < page.Places.Length; i++)
             {
@@ -63,7 +67,12 @@ internal sealed class IndexSource(ApiCall call, TableDefinition table, IndexDefi
                 if (value is null && readAhead.Count == 0)
                     readAhead = new Queue<StoredItem?>(await ReadMissing(page, i).ConfigureAwait(false));
                 var item = value is null ? readAhead.Dequeue()?.Item : StoredItem.Decode(value);
-                if (item is null || !IsAt(item, page.Places[i])) continue;
+                if (item is null || !IsAt(item, page.Places[i]))
+                {
+                    entries?.OnOutdated(page.Places[i]);
+                    continue;
+                }
+
                 wanted--;
                 yield return item;
             }

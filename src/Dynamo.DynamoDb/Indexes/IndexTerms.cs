@@ -9,6 +9,7 @@ namespace Dynamo.DynamoDb;
 ///   secondary index:  index id (4 bytes) | hash of the partition key (4 bytes) | key attributes, delimited | 00
 ///   time to live:     index id (4 bytes) | seconds since the Unix epoch (8 bytes)
 ///   marker:           0 (4 bytes) | time of its stamp (8 bytes)
+///   receipt:          build id (4 bytes) | generation (8 bytes) | base version (8 bytes)
 /// </code>
 /// A table never reuses an id, so a new index sees no term of a deleted one. The hash makes a segment of a Scan a range
 /// of terms. The last byte keeps a term from being equal to the exclusive upper bound of a key condition.
@@ -41,6 +42,27 @@ internal static class IndexTerms
     /// <summary>Returns the id of the index that a term belongs to.</summary>
     public static int IdOf(ReadOnlySpan<byte> term) =>
         BinaryPrimitives.TryReadInt32BigEndian(term, out var id) ? id : 0;
+
+    /// <summary>Returns the one of an item's terms that belongs to an index, or null.</summary>
+    public static byte[]? Find(IndexDefinition index, List<byte[]> terms) => terms.Find(term => IdOf(term) == index.Id);
+
+    public static uint PartitionHashOf(byte[] term) => BinaryPrimitives.ReadUInt32BigEndian(term.AsSpan(IdBytes));
+
+    /// <summary>Returns the start that a term shares with all others of its partition key.</summary>
+    public static ReadOnlySpan<byte> PartitionPrefixOf(IndexDefinition index, ReadOnlySpan<byte> term)
+    {
+        ReadOnlySpan<byte> terminator = [0, 1];
+        var length = PrefixBytes;
+        foreach (var _ in index.PartitionKeys) length += term[length..].IndexOf(terminator) + terminator.Length;
+        return term[..length];
+    }
+
+    /// <summary>Returns the start of all terms that can satisfy a key condition.</summary>
+    public static byte[] PartitionPrefixOf(IndexDefinition index, KeySelection keys)
+    {
+        var partitionKey = KeyBytes.Delimited(keys.Partition);
+        return [.. Prefix(index, HashOf(partitionKey)), .. partitionKey];
+    }
 
     /// <summary>Returns the range of the terms that satisfy a key condition.</summary>
     public static IndexRange RangeOf(TableDefinition table, IndexDefinition index, KeySelection keys)

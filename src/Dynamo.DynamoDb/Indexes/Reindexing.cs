@@ -9,14 +9,28 @@ internal static class Reindexing
     /// <summary>Indexes an item that a call has just written, if its table has gained an index meanwhile.</summary>
     /// <remarks>
     /// A slow write can take effect behind the backfill. If a definition that is still valid after the write lacks an
-    /// index, that index's backfill has not begun, and will see the write. This throws nothing and ends by the call's
-    /// deadline, because the write has been applied. The next pass over the table makes up for a failure.
+    /// index, that index's backfill has not begun, and will see the write. This ends by the call's deadline. The next
+    /// pass makes up for a failure, but an index that queries already use must not lack an acknowledged item.
     /// </remarks>
+    /// <exception cref="ApiException">The write has been applied, but may lack an entry.</exception>
     public static async Task AfterWrite(ApiCall call, Key key, ItemChange change)
     {
         if (change.New is null) return;
-        await CorrectIfOutdated(call, key, change.Table).WaitAsync(call.Remaining, call.Time)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var used = change.Table;
+        TableDefinition? current = null;
+        var correction = CorrectIfOutdated().WaitAsync(call.Remaining, call.Time);
+        await correction.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!correction.IsCompletedSuccessfully
+            && (current?.HasBuilds ?? used.Indexes.Any(static index => !index.IsLocal)))
+            throw ApiException.Internal("The item was written, but a global index may not show it yet.");
+
+        async Task CorrectIfOutdated()
+        {
+            current = await call.Catalog.TryGet(used.Name).ConfigureAwait(false);
+            if (current?.Id != used.Id || current.LastIndexId <= used.LastIndexId) return;
+            if (await call.Items.Background.Read(key).ConfigureAwait(false) is { } found)
+                await Correct(call.Items.Background, current, new KeyedValue(key, found)).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Rewrites an item unless it has the terms that a definition gives.</summary>
@@ -27,21 +41,13 @@ internal static class Reindexing
         for (var attempt = 0; found is not null && Reindexed(table, found.Siblings[0].Value!) is { } value; attempt++)
         {
             if (attempt == MaxAttempts) throw ApiException.Unavailable($"{item.Key} changes too often to be indexed.");
-            if (await store.CompareAndSet(item.Key, found.Context, value).ConfigureAwait(false) is not null) return;
+            if (await EntryWrites.Replace(store, table, item.Key, ItemRow.Of(found), value).ConfigureAwait(false))
+                return;
             found = await store.Read(item.Key).ConfigureAwait(false);
         }
     }
 
-    private static async Task CorrectIfOutdated(ApiCall call, Key key, TableDefinition used)
-    {
-        var current = await call.Catalog.Get(used.Name).ConfigureAwait(false);
-        if (current.LastIndexId <= used.LastIndexId || current.Id != used.Id) return;
-        var store = new SweepStore(call.Node);
-        if (await store.Read(key).ConfigureAwait(false) is { } found)
-            await Correct(store, current, new KeyedValue(key, found)).ConfigureAwait(false);
-    }
-
-    // Returns the value with the right terms, or null if it has them.
+    // Returns the value with the right terms but no known receipts, or null if it has both.
     private static Value? Reindexed(TableDefinition table, Value value)
     {
         if (StoredItem.Decode(value) is not { } item) return null;
@@ -50,9 +56,12 @@ internal static class Reindexing
 
         // This node's definition may be outdated, so it must not remove the terms of an index that it does not know.
         var newer = stored.Where(term => IndexTerms.IdOf(term) > table.LastIndexId);
-        terms.AddRange(newer.Take(IndexedValue.MaxTerms - terms.Count));
-        var isSame = terms.Count == stored.Count
-            && terms.Zip(stored).All(static pair => pair.First.AsSpan().SequenceEqual(pair.Second));
+        terms.AddRange(newer.Take(IndexedValue.MaxTerms - terms.Count - table.Builds.Count()));
+        var receipts = table.Indexes
+            .Where(index => index.Build is not null && IndexTerms.Find(index, terms) is not null)
+            .Select(index => index.Build!.BaseIn(stored)).ToList();
+        var isSame = terms.Count + receipts.Count == stored.Count && !receipts.Contains(null)
+            && terms.TrueForAll(term => IndexedValue.Has(value, term));
         return isSame ? null : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
     }
 }

@@ -131,8 +131,13 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             return Attempt.Split;
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
+        var entries = new EntryWrites(call.Items.Background);
+        var value = entries.Add(table, _key, old, change.Encode());
+        await entries.Put(call).ConfigureAwait(false);
+        if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
+
         var condition = isBlind ? WriteCondition.None : WriteCondition.Unchanged;
-        var request = new ConsistentWriteRequest(_key, change.Encode(), condition, new() { Timeout = call.Remaining })
+        var request = new ConsistentWriteRequest(_key, value, condition, new() { Timeout = call.Remaining })
         {
             Context = old?.Context ?? default,
             Capture = CaptureOf(table, changes),
@@ -141,11 +146,13 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         switch (await call.Node.Execute(request).ConfigureAwait(false))
         {
             case Stored stored:
-                _stored = request.Value is null ? null : new ItemRow(request.Value, stored.Context);
+                _stored = value is null ? null : new ItemRow(value, stored.Context) { Version = stored.Version };
+                _ = entries.CleanUp(isApplied: true);
                 await ItemStore.ConfirmReplica(call, table).ConfigureAwait(false);
                 await Reindexing.AfterWrite(call, _key, change).ConfigureAwait(false);
                 return Attempt.Ended;
             case ConditionFailed:
+                _ = entries.CleanUp(isApplied: false);
                 return Attempt.Retry;
             case TooLarge or BadRequest when writes.Count > 1:
                 return Attempt.Split;

@@ -8,6 +8,9 @@ internal sealed record ItemRow(Value? Value, ReadOnlyMemory<byte> Context)
     /// <summary>The item, or null if it is absent or marked as deleted. It throws if the item is corrupt.</summary>
     public Item? Item => field ??= Value is null ? null : StoredItem.Decode(Value);
 
+    /// <summary>The version of the value or of a named tombstone, otherwise 0.</summary>
+    public long Version { get; init; }
+
     public Stamp? Stamp => Value is null ? null : StoredItem.StampOf(Value);
 
     public bool IsMarker => StoredItem.IsMarker(Value);
@@ -15,8 +18,11 @@ internal sealed record ItemRow(Value? Value, ReadOnlyMemory<byte> Context)
     /// <summary>Decodes the result of a get, and throws for a failure.</summary>
     public static ItemRow Of(Outcome outcome) => outcome switch
     {
-        Found found => new(found.Siblings[0].Value, found.Context),
-        NotFound absent => new(null, absent.Context),
+        Found found => new(found.Siblings[0].Value, found.Context) { Version = (long)found.Siblings[0].Dot.Counter },
+        NotFound absent => new(null, absent.Context)
+        {
+            Version = ConsistentRow.VersionOf(absent.Record ?? Record.Empty),
+        },
         _ => throw ApiException.From(outcome),
     };
 }

@@ -82,7 +82,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             return new Attempt.Rejected(error);
         }
 
-        var actions = changes.Select((change, i) => ActionOf(i, old[i], change));
+        var entries = new EntryWrites(call.Items.Background);
+        var actions = changes.Select((change, i) => ActionOf(i, old[i], change, entries)).ToList();
+        await entries.Put(call).ConfigureAwait(false);
         var commit = new CommitRequest([.. token is null ? actions : actions.Append(token.Commit(seen))])
         {
             Timeout = ItemStore.TimeToWrite(call),
@@ -90,7 +92,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             MaxBytes = TransactionOperations.MaxStoredBytes,
             MayWriteTables = true,
         };
-        return await call.Node.Execute(commit).ConfigureAwait(false) switch
+        var outcome = await call.Node.Execute(commit).ConfigureAwait(false);
+        if (outcome is Committed or Canceled) _ = entries.CleanUp(isApplied: outcome is Committed);
+        return outcome switch
         {
             Committed => await OnCommitted(changes).ConfigureAwait(false),
             Canceled canceled => new Attempt.Lost(canceled, call.Time.GetElapsedTime(startedAt)),
@@ -121,9 +125,9 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
         ? await call.Items.ReadRow(writes[index].Key, call.Remaining, _isExact[index]).ConfigureAwait(false)
         : null;
 
-    private TransactionAction ActionOf(int index, ItemRow? old, ItemChange change)
+    private TransactionAction ActionOf(int index, ItemRow? old, ItemChange change, EntryWrites entries)
     {
-        var value = IsCheck(index) ? null : change.Encode();
+        var value = IsCheck(index) ? null : entries.Add(change.Table, writes[index].Key, old, change.Encode());
         var kind = IsCheck(index) ? ActionKind.Check : value is null ? ActionKind.Delete : ActionKind.Put;
         var condition = old is null ? WriteCondition.None : WriteCondition.Unchanged;
         return new TransactionAction(writes[index].Key, kind, condition, value)

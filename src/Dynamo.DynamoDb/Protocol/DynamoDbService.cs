@@ -39,6 +39,9 @@ internal sealed class DynamoDbService
     /// <summary>The time for which a stream's records can be read.</summary>
     public TimeSpan StreamRetention { get; init; } = NodeSettings.Standard.StreamRetention;
 
+    /// <inheritdoc cref="NodeSettings.PartitionIndexesFrom"/>
+    public int PartitionIndexesFrom { get; init; } = NodeSettings.Standard.PartitionIndexesFrom;
+
     public TableAdmission Admission { get; init; }
 
     public Catalog Catalog { get; }

@@ -79,8 +79,8 @@ internal sealed class Follower(LocalReplica local, Replica peer)
         var table = await local.Get().ConfigureAwait(false);
         var key = KeyOf(table, image);
         var value = StoredItem.WithTerms(table, image.Value());
-        if (await local.Store.CompareAndSet(key, row.Context, value, capture: table.Capture).ConfigureAwait(false)
-            is null) return false;
+        if (!await EntryWrites.Replace(local.Store, table, key, row, value, table.Capture).ConfigureAwait(false))
+            return false;
 
         // A slow write can take effect behind the backfill of a new index.
         var current = await local.Get().ConfigureAwait(false);

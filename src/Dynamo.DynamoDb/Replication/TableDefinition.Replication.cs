@@ -10,7 +10,7 @@ internal sealed partial record TableDefinition
     public bool IsIncompleteReplica => Replicas is { Detached: null } set && set.Local().State < ReplicaState.Active;
 
     /// <summary>Whether a write must replace exactly the version that it has read, even of an absent item.</summary>
-    public bool NeedsExactWrites => Replicas is not null;
+    public bool NeedsExactWrites => Replicas is not null || HasBuilds;
 
     /// <summary>Returns the reason why clients cannot write to this replica, or null.</summary>
     public string? WhyReadOnly() => Replicas switch

@@ -106,7 +106,7 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         // The marker beats only this version, so a renewal in another region wins.
         var stamp = StoredItem.StampOf(found.Siblings[0].Value!) with { IsExpiry = true };
         var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
-        await store.CompareAndSet(key, found.Context, marker, capture: capture).ConfigureAwait(false);
+        await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture).ConfigureAwait(false);
     }
 
     // Returns the current definition if it still has the setting.

@@ -3,4 +3,8 @@ namespace Dynamo.DynamoDb;
 /// <summary>The sizes of the sweep's steps. The simulator shrinks them, so that small tables take every path.</summary>
 /// <param name="PageSize">The most items in a page.</param>
 /// <param name="SmallTableItems">The most items of a table whose tasks run on one node.</param>
-internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_192);
+internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_192)
+{
+    /// <summary>The age from which an index entry whose write has not arrived is fenced and deleted.</summary>
+    public TimeSpan FenceAfter { get; init; } = TimeSpan.FromMinutes(1);
+}

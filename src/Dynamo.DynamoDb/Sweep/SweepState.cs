@@ -35,6 +35,8 @@ internal sealed record SweepState(int LastIndexId, DateTimeOffset DueAt, TimeSpa
                 new ScanCursor(new PartitionId(from.Count(int.MaxValue)), from.Bytes(Key.MaxNameBytes).ToArray()),
                 TableStatistics.Read(ref from)),
         };
+        state.Statistics.AddKeys(ref from);
+        state.Progress?.Counted.AddKeys(ref from);
         return (from.Failed ? Initial : state) with { Context = found.Context };
     }
 
@@ -62,6 +64,8 @@ internal sealed record SweepState(int LastIndexId, DateTimeOffset DueAt, TimeSpa
             progress.Counted.Write(to);
         }
 
+        Statistics.WriteKeys(to);
+        Progress?.Counted.WriteKeys(to);
         return new Value { Body = to.ToArray() };
     }
 }

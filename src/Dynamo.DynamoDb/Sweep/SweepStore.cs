@@ -50,7 +50,7 @@ internal sealed class SweepStore(INodePort node)
     /// <summary>Returns the number of partitions in a part that is at most as large as a small table.</summary>
     /// <inheritdoc cref="IsLarge" path="/remarks"/>
     public int WidthFor(long items, ScanCursor next) => (int)Math.Clamp(
-        Limits.SmallTableItems * (next.Partition.Index + 1L) / Math.Max(1, 2 * items),
+        Limits.SmallTableItems * (next.Partition.Index + 1L) / Math.Max(1, items + (items / 4)),
         1, Math.Max(1, node.Ring.PartitionCount / node.Ring.Nodes.Length));
 
     /// <summary>Reads the records of a partition key whose sort keys have a prefix.</summary>

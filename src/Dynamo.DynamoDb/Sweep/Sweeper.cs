@@ -36,10 +36,11 @@ internal sealed class Sweeper
     private readonly ConcurrentDictionary<(SweepTask Task, string TableId), Job> _jobs = [];
 
     // Each kind of task has its own slots, so that a long one does not hold up the other kinds.
-    private readonly TaskSlots[] _slots = [new(4), new(2), new(2), new(2), new(256), new(4), new(2), new(1)];
+    private readonly TaskSlots[] _slots =
+        [new(4), new(2), new(2), new(2), new(256), new(4), new(2), new(1), new(4)];
     private volatile TaskCompletionSource _woken = new();
     private IReadOnlyList<TableDefinition> _archive = [];
-    private TimeSpan _nextPurgePoll, _nextArchivePoll;
+    private TimeSpan _nextPurgePoll, _nextArchivePoll, _nextGenerationPoll;
     private long _signal;
     private int _tables;
 
@@ -62,6 +63,7 @@ internal sealed class Sweeper
         History,
         Copy,
         ExpiryPoll,
+        Conversion,
     }
 
     /// <summary>The sizes of the steps. Set them before <see cref="Run"/>.</summary>
@@ -144,16 +146,26 @@ internal sealed class Sweeper
             _nextArchivePoll = Uptime + (PollEvery * (int)(_archive.Count / TablesPerPoll));
         }
 
-        ForgetJobs(tables.Concat(_archive).Select(static table => table.Filling?.Id ?? table.Id), isPurge: false);
+        var ids = tables.Concat(_archive)
+            .SelectMany(static table => table.Filling is { } job ? [job.Id] : table.BucketIds);
+        ForgetJobs(ids, isPurge: false);
         foreach (var table in tables.Concat(_archive)) StartHistoryTasks(table, cancel);
         if (tables.Count > 0)
         {
             var states = await Store.ReadStates().ConfigureAwait(false);
             foreach (var table in tables.Where(static table => table.IsServing))
-                StartTasks(table, states.GetValueOrDefault(table.Id, SweepState.Initial), cancel);
+                StartTasks(table, states, cancel);
         }
 
         if (Uptime >= _nextPurgePoll) await StartPurges(cancel).ConfigureAwait(false);
+        if (Uptime >= _nextGenerationPoll && tables.Find(static table => table.HasBuilds) is { } partitioned)
+        {
+            // This completes an acceptance of a loss whose node has died.
+            _nextGenerationPoll = Uptime + CheckpointEvery;
+            var generation = await _service.Histories.ReadGeneration(partitioned).ConfigureAwait(false);
+            foreach (var table in tables) TryStartConversion(table, generation, cancel);
+        }
+
         var isBackfilling = tables.Any(static table => table.Indexes.Any(static index => index.IsBackfilling));
         return (isBackfilling ? PollDuringBackfill : PollEvery) * PollFactor;
     }
@@ -182,19 +194,40 @@ internal sealed class Sweeper
         }
     }
 
-    private void StartTasks(TableDefinition table, SweepState state, CancellationToken cancel)
+    private bool TryStartConversion(TableDefinition table, long? generation, CancellationToken cancel)
     {
-        var isBackfill = state.NeedsBackfill(table);
+        var conversion = new IndexConversion(_service);
+        if (!table.IsServing || !conversion.IsDue(table, generation)) return false;
+        Start(SweepTask.Conversion, table.Id, table.Name, _ => conversion.Run(table), cancel);
+        return true;
+    }
+
+    private void StartPass(
+        TableDefinition table, IndexDefinition? entriesOf, Dictionary<string, SweepState> states,
+        CancellationToken cancel)
+    {
+        var id = entriesOf?.Build!.BucketId ?? table.Id;
+        var state = states.GetValueOrDefault(id, SweepState.Initial);
+        var isBackfill = entriesOf is null && state.NeedsBackfill(table);
 
         // One node has the first turn at a small table's routine pass, or all would compete for each claim.
         var hasTurn = state.Statistics.ItemCount > Limits.SmallTableItems || PartWorkers.RankOf(
-            _service.Node, _service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, table.Id))) == 0;
+            _service.Node, _service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, id))) == 0;
         if (isBackfill || state.IsDue(_time.GetUtcNow() - (hasTurn ? TimeSpan.Zero : OverdueAfter * PollFactor)))
         {
-            var task = isBackfill ? SweepTask.Backfill : SweepTask.Statistics;
-            var pass = new TablePass(Store, _catalog, _time) { Tables = _tables };
-            Start(task, table.Id, table.Name, _ => pass.Run(table, cancel), cancel);
+            var isConverting = entriesOf is null && table.Builds.Any(static build => build.State == BuildState.Filling);
+            var task = isBackfill || isConverting ? SweepTask.Backfill : SweepTask.Statistics;
+            var pass = new TablePass(Store, _catalog, _time) { Tables = _tables, EntriesOf = entriesOf };
+            Start(task, id, table.Name, _ => pass.Run(table, cancel), cancel);
         }
+    }
+
+    private void StartTasks(TableDefinition table, Dictionary<string, SweepState> states, CancellationToken cancel)
+    {
+        // A new build would make the pass begin again.
+        if (!TryStartConversion(table, generation: null, cancel)) StartPass(table, entriesOf: null, states, cancel);
+        foreach (var index in table.Indexes.Where(static index => index.Build is { State: BuildState.Ready }))
+            StartPass(table, index, states, cancel);
 
         if (table.TimeToLive is null) return;
         Start(SweepTask.Expiry, table.Id, table.Name, job => Expire(job, table, polls: false, cancel), cancel);
@@ -251,7 +284,7 @@ internal sealed class Sweeper
     {
         var job = _jobs.GetOrAdd((task, tableId), _ => new Job(task switch
         {
-            SweepTask.Backfill => $"Indexing the table {name}",
+            SweepTask.Backfill or SweepTask.Conversion => $"Indexing the table {name}",
             SweepTask.Statistics => $"Checking the table {name}",
             SweepTask.Expiry or SweepTask.ExpiryPoll => $"Deleting the expired items of the table {name}",
             SweepTask.Capture or SweepTask.History => $"Maintaining the history of the table {name}",
@@ -261,7 +294,7 @@ internal sealed class Sweeper
         if (!job.Running.IsCompleted || Uptime < job.NotBefore) return;
         job.Reported = (task switch
         {
-            SweepTask.Backfill => TaskKinds.Backfill,
+            SweepTask.Backfill or SweepTask.Conversion => TaskKinds.Backfill,
             SweepTask.Statistics => TaskKinds.Check,
             SweepTask.Expiry or SweepTask.ExpiryPoll => TaskKinds.Expiry,
             SweepTask.Purge => TaskKinds.Purge,

@@ -18,10 +18,13 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     /// <summary>The number of tables in the cluster. With many, routine passes are rarer in proportion.</summary>
     public int Tables { get; init; } = 1;
 
+    /// <summary>The partitioned index whose entries the pass checks instead of the items, or null.</summary>
+    public IndexDefinition? EntriesOf { get; init; }
+
     /// <summary>Runs, continues or joins a pass if one is due.</summary>
     public async Task Run(TableDefinition listed, CancellationToken cancel)
     {
-        var task = new StoredTask(store, listed.Id, time);
+        var task = new StoredTask(store, IdOf(listed), time);
         for (var continues = true; continues;)
         {
             continues = false;
@@ -29,7 +32,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             TaskTotals? totals = null;
             if (due.Scan is { } scan && (totals = await Join(due, task, scan, cancel).ConfigureAwait(false)) is null)
                 return;
-            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, listed.Id), async claim =>
+            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, IdOf(listed)), async claim =>
             {
                 if (await ReadDue(listed, task).ConfigureAwait(false) is not { } pass) return;
                 if (pass.Scan?.Id != due.Scan?.Id) continues = true;
@@ -42,16 +45,36 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     private async Task<Pass?> ReadDue(TableDefinition listed, StoredTask task)
     {
         if (await Reread(listed).ConfigureAwait(false) is not { } table) return null;
-        var state = await store.ReadState(table.Id).ConfigureAwait(false);
-        return state.NeedsBackfill(table) || state.IsDue(time.GetUtcNow())
-            ? new Pass(table, state, await task.Read().ConfigureAwait(false))
-            : null;
+        var state = await store.ReadState(IdOf(table)).ConfigureAwait(false);
+        var isBackfill = EntriesOf is null && state.NeedsBackfill(table);
+        if (!isBackfill && !state.IsDue(time.GetUtcNow())) return null;
+        return new Pass(table, state, await task.Read().ConfigureAwait(false))
+        {
+            IsBackfill = isBackfill,
+            IsAwaited = isBackfill || (EntriesOf is null && table.Builds.Any(IsFilling)),
+        };
     }
+
+    private static bool IsFilling(IndexBuild build) => build.State == BuildState.Filling;
+
+    // The second pass with a build has found the writes that took effect behind the first.
+    private static TableDefinition Advance(TableDefinition current, Pass pass) => current with
+    {
+        Indexes = [.. current.Indexes.Select(index => index with
+        {
+            Build = index.Build is { } build && IsFilling(build) && pass.Table.Builds.Contains(build)
+                && build.Id <= pass.State.LastIndexId
+                    ? build with { State = BuildState.Ready }
+                    : index.Build,
+        })],
+    };
+
+    private string IdOf(TableDefinition table) => EntriesOf?.Build!.BucketId ?? table.Id;
 
     private Task<TaskTotals?> Join(Pass pass, StoredTask task, SplitScan scan, CancellationToken cancel)
     {
         var table = pass.Table;
-        var (workers, ratio) = pass.IsBackfill ? (BackfillWorkers, SweepPace.Shared) : (1, SweepPace.Routine);
+        var (workers, ratio) = pass.IsAwaited ? (BackfillWorkers, SweepPace.Shared) : (1, SweepPace.Routine);
         return new PartWorkers(task, scan, Page, IsWanted) { Workers = workers, PauseRatio = ratio }.Run(cancel);
 
         Task<ScanCursor?> Page(PartPage part) => SweepPage(table, part.From, part.Totals, part.Last, cancel);
@@ -76,12 +99,12 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         }
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
-        var pace = new SweepPace(store, time, pass.IsBackfill ? SweepPace.Prompt : SweepPace.Routine);
+        var pace = new SweepPace(store, time, pass.IsAwaited ? SweepPace.Prompt : SweepPace.Routine);
         while (await SweepPage(table, progress.Next, totals, last: null, cancel).ConfigureAwait(false) is { } next)
         {
             if (store.IsLarge(totals.Items, next))
             {
-                var kind = pass.IsBackfill ? TaskKinds.Backfill : TaskKinds.Check;
+                var kind = pass.IsAwaited ? TaskKinds.Backfill : TaskKinds.Check;
                 var split = new TaskState(kind, table.Name, pass.Subject) { Context = stored?.Context ?? default };
                 await task.Split(split, next, totals, state.Statistics.ItemCount).ConfigureAwait(false);
                 return true;
@@ -93,7 +116,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             table = current;
 
             // The compare-and-set keeps two nodes from continuing the same checkpoint, and so from counting twice.
-            var saved = await store.WriteState(table.Id, state with { Progress = progress }).ConfigureAwait(false);
+            var saved = await store.WriteState(IdOf(table), state with { Progress = progress }).ConfigureAwait(false);
             if (saved is null || !await claim.Renew().ConfigureAwait(false)) return false;
             state = saved;
         }
@@ -112,9 +135,11 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
 
         // Every page was read with a definition that had these indexes. They are activated first, because the new state
         // discards the scan's progress.
-        foreach (var index in table.Indexes.Where(static index => index.IsBackfilling))
+        foreach (var index in table.Indexes.Where(index => index.IsBackfilling && pass.IsBackfill))
             await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
-        await store.WriteState(table.Id, finished with { Context = state.Context }).ConfigureAwait(false);
+        if (pass.IsAwaited && table.HasBuilds)
+            await catalog.TryChange(table, current => Advance(current, pass)).ConfigureAwait(false);
+        await store.WriteState(IdOf(table), finished with { Context = state.Context }).ConfigureAwait(false);
         await task.End(stored, cancel).ConfigureAwait(false);
     }
 
@@ -128,7 +153,17 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     private async Task<ScanCursor?> SweepPage(
         TableDefinition table, ScanCursor from, TaskTotals totals, PartitionId? last, CancellationToken cancel)
     {
-        var page = await store.Scan(table.Bucket, from, through: last).ConfigureAwait(false);
+        var page = await store.Scan(TableType.BucketOf(IdOf(table)), from, through: last).ConfigureAwait(false);
+        totals.Items += page.Items.Length;
+        if (EntriesOf is { } index)
+        {
+            foreach (var row in page.Items) totals.Statistics.AddEntry(row.Found.Siblings[0].Value!);
+            await store.Change(page.Items, row => StaleEntries.Collect(
+                store, table, IndexEntry.Decode(index, row.Found.Siblings[0].Value!),
+                fences: StaleEntries.IsOld(row.Found, store.Limits, time)), cancel).ConfigureAwait(false);
+            return page.Next;
+        }
+
         List<KeyedValue> intact = [];
         foreach (var row in page.Items)
         {
@@ -137,7 +172,6 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             intact.Add(row);
         }
 
-        totals.Items += page.Items.Length;
         await store.Change(intact, row => Reindexing.Correct(store, table, row), cancel).ConfigureAwait(false);
         return page.Next;
     }
@@ -150,12 +184,16 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
 
     private async Task<TableDefinition?> Reread(TableDefinition table) =>
         await catalog.Read(table.Name).ConfigureAwait(false) is { IsDeleting: false } current && current.Id == table.Id
+        && current.BucketIds.Contains(IdOf(table))
             ? current
             : null;
 
     private sealed record Pass(TableDefinition Table, SweepState State, TaskState? Stored)
     {
-        public bool IsBackfill => State.NeedsBackfill(Table);
+        public bool IsBackfill { get; init; }
+
+        /// <summary>Whether an index or a conversion is waiting for the pass.</summary>
+        public bool IsAwaited { get; init; }
 
         public string Subject => $"{Name} {Table.LastIndexId} {State.DueAt.ToUnixTimeSeconds()}";
 

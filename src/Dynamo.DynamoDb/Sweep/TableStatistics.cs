@@ -3,10 +3,12 @@ namespace Dynamo.DynamoDb;
 /// <summary>The number and size of the items of a table and of its indexes, as counted by one pass.</summary>
 internal sealed class TableStatistics
 {
-    private const int TableId = 0;
+    private const int TableId = 0, MinItemsForHotKey = 1_000;
+    private const double MinHotShare = 0.2;
 
     // By index id. The table itself has an id that no index has.
     private readonly SortedDictionary<int, (long ItemCount, long SizeBytes)> _totals = [];
+    private readonly SortedDictionary<int, FrequentKeys> _keys = [];
 
     public long ItemCount => _totals.GetValueOrDefault(TableId).ItemCount;
 
@@ -33,9 +35,36 @@ internal sealed class TableStatistics
         Add(TableId, item.Size);
         foreach (var index in table.Indexes)
         {
-            if (IndexTerms.TermOf(index, item) is null) continue;
+            if (IndexTerms.TermOf(index, item) is not { } term) continue;
+            if (!index.IsLocal) KeysOf(index.Id).Add(IndexTerms.PartitionHashOf(term));
             Add(index.Id, new ReadTarget(table, index).Project(item).Size);
         }
+    }
+
+    /// <summary>Counts an entry, in the statistics of a build.</summary>
+    public void AddEntry(Value entry) => Add(TableId, entry.Body.Length);
+
+    /// <summary>Returns the share of an index's items that have one partition key, or null if none is hot.</summary>
+    public double? HotKeyShareOf(IndexDefinition index) =>
+        Of(index).ItemCount is >= MinItemsForHotKey and var items
+        && (double?)_keys.GetValueOrDefault(index.Id)?.Highest / items is > MinHotShare and var share ? share : null;
+
+    /// <summary>Writes the frequent keys, which earlier releases ignore at the end of a state.</summary>
+    public void WriteKeys(WireWriter to)
+    {
+        to.Count(_keys.Count);
+        foreach (var (id, keys) in _keys)
+        {
+            to.Count(id);
+            keys.Write(to);
+        }
+    }
+
+    /// <summary>Adds the result of <see cref="WriteKeys"/>, unless the input has ended.</summary>
+    public void AddKeys(ref WireReader from)
+    {
+        for (var left = from.Rest.IsEmpty ? 0 : from.Count(IndexedValue.MaxTerms); left > 0; left--)
+            KeysOf(from.Count(int.MaxValue)).Add(ref from);
     }
 
     /// <summary>Adds the counts of other partitions.</summary>
@@ -56,6 +85,8 @@ internal sealed class TableStatistics
             to.Signed(bytes);
         }
     }
+
+    private FrequentKeys KeysOf(int id) => _keys.GetValueOrDefault(id) ?? (_keys[id] = new FrequentKeys());
 
     private void Add(int id, long bytes, long count = 1)
     {

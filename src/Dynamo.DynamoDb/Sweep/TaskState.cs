@@ -72,6 +72,7 @@ internal sealed class TaskTotals
             sum.Worked += TimeSpan.FromTicks(from.Signed());
             sum.Tally.Add(ref from);
             sum.Statistics.Add(TableStatistics.Read(ref from));
+            sum.Statistics.AddKeys(ref from);
             if (from.Failed) throw new InvalidDataException("The stored progress of a task is malformed.");
         }
 
@@ -85,6 +86,7 @@ internal sealed class TaskTotals
         to.Signed(Worked.Ticks);
         Tally.Write(to);
         Statistics.Write(to);
+        Statistics.WriteKeys(to);
         return to.ToArray();
     }
 }

@@ -22,7 +22,8 @@ internal static class TaskSummaries
         foreach (var table in tables.Where(static table => !table.IsDeleting))
         {
             var kind = table.Filling is not null ? TaskKinds.OfCopy(table)
-                : table.Indexes.Any(static index => index.IsBackfilling) ? TaskKinds.Backfill
+                : table.Indexes.Any(static index => index.IsBackfilling || index.Kind == IndexKinds.Converting)
+                    ? TaskKinds.Backfill
                 : null;
             if (kind is not null) tasks[(kind, table.Id)] = new TaskSummary(kind, table.Name);
         }

@@ -39,7 +39,7 @@ internal sealed partial class Catalog
     /// <summary>Returns the ids of the tables and backups whose items must not be purged.</summary>
     public async Task<HashSet<string>> ListKeptIds() =>
         [.. (await ListAll().ConfigureAwait(false)).Where(static table => table.KeepsItems)
-            .Select(static table => table.Id)];
+            .SelectMany(static table => table.BucketIds)];
 
     /// <summary>Has the sweep purge a bucket once no definition keeps it.</summary>
     public Task ListForPurging(string id) =>

@@ -51,6 +51,7 @@ internal sealed record IndexRequest(
             Projection = ResolveProjection(),
             NonKeyAttributes = [.. NonKeyAttributes ?? []],
             IsBackfilling = needsBackfill,
+            InitialKind = IsLocal ? null : IndexKinds.Automatic,
         };
         if (table.FindIndex(Name) is not null) throw ApiException.InvalidParameter($"Duplicate index name: {Name}");
         if (!IsLocal)

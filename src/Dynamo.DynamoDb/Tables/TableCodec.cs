@@ -155,12 +155,16 @@ internal static class TableCodec
         json.WriteNumber("projection", (int)index.Projection);
         json.WriteStrings("non_key_attributes", index.NonKeyAttributes);
         Write(json, index.Throughput);
+        WriteOptional(json, "build", index.Build);
+        WriteOptional(json, "initial_kind", index.InitialKind);
     }
 
     private static IndexDefinition ReadIndex(JsonElement json) => new(
         Text(json, "name"), json.GetProperty("id").GetInt32(), json.GetProperty("local").GetBoolean(),
         ReadKeys(json, "partition_keys"), ReadKeys(json, "sort_keys"))
     {
+        Build = ReadOptional<IndexBuild>(json, "build"),
+        InitialKind = ReadOptional<string>(json, "initial_kind"),
         IsBackfilling = json.GetProperty("backfilling").GetBoolean(),
         Projection = (ProjectionType)json.GetProperty("projection").GetInt32(),
         NonKeyAttributes = [.. json.GetProperty("non_key_attributes").EnumerateArray().Select(Text)],

@@ -29,6 +29,15 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The local and global secondary indexes, including those that are being backfilled.</summary>
     public ImmutableArray<IndexDefinition> Indexes { get; init; } = [];
 
+    /// <summary>The builds of the partitioned indexes.</summary>
+    public IEnumerable<IndexBuild> Builds => Indexes.Select(static index => index.Build).OfType<IndexBuild>();
+
+    public bool HasBuilds => Indexes.Any(static index => index.Build is not null);
+
+    /// <summary>The ids of the buckets of its items and entries. An archived table needs no entries.</summary>
+    public IEnumerable<string> BucketIds =>
+        Archived is null ? Builds.Select(static build => build.BucketId).Append(Id) : [Id];
+
     /// <summary>The TTL setting, or null if TTL is disabled.</summary>
     public TimeToLiveDefinition? TimeToLive { get; init; }
 
@@ -106,6 +115,16 @@ internal sealed record IndexDefinition(
     /// <summary>Whether items may still lack the index's terms. Writes maintain it, but it cannot be read.</summary>
     public bool IsBackfilling { get; init; }
 
+    /// <summary>The entries if the index is partitioned or being converted, otherwise null.</summary>
+    public IndexBuild? Build { get; init; }
+
+    /// <summary>The kind that a new global index gets unless a tag chooses one, or null once that is done.</summary>
+    public string? InitialKind { get; init; }
+
+    /// <summary>One of the <see cref="IndexKinds"/>.</summary>
+    public string Kind => Build is null ? IndexKinds.Colocated
+        : Build.State == BuildState.Ready ? IndexKinds.Partitioned : IndexKinds.Converting;
+
     public Throughput Throughput { get; init; } = new();
 
     /// <summary>The partition key attributes, followed by the sort key attributes.</summary>
@@ -120,6 +139,7 @@ internal sealed record IndexDefinition(
         Projection = Projection,
         NonKeyAttributes = NonKeyAttributes,
         Throughput = Throughput,
+        InitialKind = IsLocal ? null : IndexKinds.Automatic,
     };
 
     public bool HasSchemaOf(IndexDefinition other) => (IsLocal, Projection) == (other.IsLocal, other.Projection)

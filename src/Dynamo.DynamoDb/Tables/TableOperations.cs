@@ -15,7 +15,7 @@ internal static class TableOperations
         };
         await CreateType(call).ConfigureAwait(false);
         if (viewType is not null) table = await call.Service.Histories.Begin(table, viewType).ConfigureAwait(false);
-        await call.Catalog.Create(table).ConfigureAwait(false);
+        table = await new IndexConversion(call.Service).Create(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
     }
 
@@ -53,7 +53,7 @@ internal static class TableOperations
         TableDefinition Apply(TableDefinition current)
         {
             deleted = current.Indexes.FirstOrDefault(index => index.Name == request.DeletedIndex);
-            return request.ApplyTo(current);
+            return new IndexConversion(call.Service).WithoutUnneededSteps(request.ApplyTo(current));
         }
 
         var read = request.Stream is null ? null : await call.Catalog.Describe(request.TableName).ConfigureAwait(false);

@@ -25,11 +25,13 @@ internal static class TableSummaries
             var all = await catalog.List().ConfigureAwait(false);
             var histories = withHistories ? OrNull(ReadHistories(node, catalog, all)) : null;
             var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
+            var tasks = TaskSummaries.Read(node, all, TimeProvider.System);
             var states = all.Count == 0 ? null : await OrNull(new SweepStore(node).ReadStates()).ConfigureAwait(false);
             List<TableSummary> summaries = [];
             foreach (var table in all) summaries.Add(await Summarize(node, table, states).ConfigureAwait(false));
             return new TableListing([.. summaries])
             {
+                Tasks = await tasks.ConfigureAwait(false),
                 DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),
             };
@@ -77,7 +79,11 @@ internal static class TableSummaries
         return new TableSummary(
             table.Name, table.Id, table.Status, [.. table.Keys.Select(static key => key.Name)], statistics?.ItemCount,
             statistics?.SizeBytes, table.TimeToLive?.Attribute,
-            [.. table.Indexes.Select(static i => new IndexSummary(i.Name, i.IsLocal, i.IsBackfilling))])
+            [.. table.Indexes.Select(index => new IndexSummary(index.Name, index.IsLocal, index.IsBackfilling)
+            {
+                Kind = index.Kind,
+                HotKeyShare = statistics?.HotKeyShareOf(index),
+            })])
         {
             Arn = table.Arn,
             HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],

@@ -12,7 +12,8 @@ internal static class TagOperations
         call.Request.ThrowIfInvalid();
         if (tags.Count == 0) throw ApiException.Validation("Atleast one Tag needs to be provided as Input.");
         var found = await Find(call, arn).ConfigureAwait(false);
-        await call.Catalog.Update(found.Name, table => WithTags(table, tags)).ConfigureAwait(false);
+        var tagged = await call.Catalog.Update(found.Name, table => WithTags(table, tags)).ConfigureAwait(false);
+        if (new IndexConversion(call.Service).IsDue(tagged, generation: null)) call.Sweeper.Wake();
     }
 
     public static async Task UntagResource(ApiCall call)
@@ -57,6 +58,7 @@ internal static class TagOperations
                 throw ApiException.Validation($"Tag Key cannot be prefixed with aws:, Key: {key}");
         }
 
+        foreach (var (key, value) in tags) IndexKinds.Validate(key, value);
         var all = table.Tags.SetItems(tags);
         return all.Count <= MaxTags ? table with { Tags = all }
             : throw ApiException.InvalidParameter($"The number of tags exceeds the per-table limit of {MaxTags}");

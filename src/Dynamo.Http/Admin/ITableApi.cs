@@ -8,6 +8,9 @@ internal interface ITableApi
     /// <summary>Serves one call in the DynamoDB protocol, with the permission of an authenticated token.</summary>
     Task Serve(HttpContext http, Grant grant);
 
+    /// <summary>Stops queries from using index entries from before a loss. Returns the failure, or null.</summary>
+    Task<Outcome?> RebuildIndexes();
+
     /// <summary>Returns the function that writes a table's imported items, or null if they are stored as sent.</summary>
     /// <param name="definition">The table's stored definition.</param>
     Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition);

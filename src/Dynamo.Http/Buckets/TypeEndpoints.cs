@@ -110,6 +110,10 @@ internal static class TypeEndpoints
 
         var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout);
         var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
+        if (outcome is Stored && type.Name == TableType.Name)
+            outcome = ctx.Node.TableApi() is { } tables
+                ? await tables.RebuildIndexes().ConfigureAwait(false) ?? outcome
+                : new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started. Repeat the request.");
         await (outcome is Stored ? HttpResponses.Success(ctx, "application/json") : HttpResponses.Failure(ctx, outcome))
             .ConfigureAwait(false);
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using Dynamo.DynamoDb;
 
 namespace Dynamo.Simulation.Tables;
 
@@ -42,9 +43,10 @@ internal sealed record Requests(string TableName, long Number = 0)
 
     public object Table() => new { TableName };
 
-    public object Create(bool hasIndex, bool hasStream) => new
+    public object Create(bool hasIndex, bool hasStream, string? kind = IndexKinds.Colocated) => new
     {
         TableName,
+        Tags = kind is null ? null : KindTags(kind),
         BillingMode = "PAY_PER_REQUEST",
         KeySchema = Schema("pk"),
         AttributeDefinitions = hasIndex ? Attributes("pk", "sk", "grp") : Attributes("pk", "sk"),
@@ -58,6 +60,12 @@ internal sealed record Requests(string TableName, long Number = 0)
         AttributeDefinitions = isOn ? Attributes("grp", "sk") : null,
         GlobalSecondaryIndexUpdates =
             new object[] { isOn ? new { Create = Index } : new { Delete = new { IndexName } } },
+    };
+
+    public object Convert(string kind) => new
+    {
+        ResourceArn = $"arn:aws:dynamodb:us-east-1:{TableDefinition.Account}:table/{TableName}",
+        Tags = KindTags(kind),
     };
 
     public object SetStream(bool isOn) => new { TableName, StreamSpecification = Stream(isOn) };
@@ -122,6 +130,8 @@ internal sealed record Requests(string TableName, long Number = 0)
     public PageQuery Query(string name) => new(TableName, "pk = :k", Member(":k", Text(PartitionKeyOf(name))));
 
     public PageQuery QueryIndex(string group) => new(TableName, "grp = :k", Member(":k", Text(group)), IndexName);
+
+    private static object[] KindTags(string kind) => [new { Key = IndexKinds.TableTag, Value = kind }];
 
     private static object Text(string value) => new { S = value };
 

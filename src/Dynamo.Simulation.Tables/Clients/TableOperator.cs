@@ -11,13 +11,15 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
     private readonly BackupOperator _backups = new(cluster, journal);
     private Task _previous = Task.CompletedTask;
     private bool _hasRecovery;
+    private string? _kind;
 
     private TableJournal Table => journal.Tables.FindLast(table => table.Name == name)!;
 
     public async Task Create()
     {
-        var (hasIndex, hasStream) = (_random.Chance(0.3), _random.Chance(0.5));
-        var life = await TurnOn("CreateTable", _requests.Create(hasIndex, hasStream));
+        var (hasIndex, hasStream) = (_random.Chance(0.5), _random.Chance(0.5));
+        _kind = cluster.Pick<string?>([null, IndexKinds.Colocated, IndexKinds.Partitioned, IndexKinds.Partitioned]);
+        var life = await TurnOn("CreateTable", _requests.Create(hasIndex, hasStream, _kind));
         journal.Tables.Add(new TableJournal(name, journal.NextId(), life));
         if (hasIndex) Table.Indexes.Add(life with { });
         if (hasStream) await Consume(life with { });
@@ -46,6 +48,7 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         var expires = Table.Expiry is [.., { IsOn: true }];
         await cluster.Until(async () => await clients.Scan(Table) is { } items
             && !(expires && items.Exists(static item => item.Find("expiry") is not null)));
+        if (_kind is not null && Table.Indexes is [.., { IsOn: true }]) await cluster.Until(IsConverted);
         for (var value = 0; value < 2 && Table.Indexes is [.., { IsOn: true }]; value++)
             await cluster.Until(() => clients.QueryIndex(Table, ItemNames.GroupOf(value)));
         if (Table.Streams is [.., { Life.IsOn: true }]) await ToggleStream();
@@ -63,8 +66,9 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         });
     }
 
-    private Task Change() => _random.Below(20) switch
+    private Task Change() => _random.Below(23) switch
     {
+        >= 20 => Convert(),
         < 2 => Recreate(),
         < 7 => ToggleIndex(),
         < 11 => ToggleStream(),
@@ -106,6 +110,25 @@ internal sealed class TableOperator(TableCluster cluster, RunJournal journal, st
         await cluster.Until(async () =>
             (await Describe()).List("GlobalSecondaryIndexes")[0].Text("IndexStatus") == "ACTIVE");
         Table.Indexes.Add(added);
+    }
+
+    private async Task Convert()
+    {
+        _kind = _kind == IndexKinds.Partitioned ? IndexKinds.Colocated : IndexKinds.Partitioned;
+        await cluster.Insist("TagResource", _requests.Convert(_kind));
+        if (Table.Indexes is [.., { IsOn: true }]) journal.Situations.Add($"a conversion to a {_kind} index");
+    }
+
+    // Only the status shows an index's kind, and a simulated node has none.
+    private async Task<bool> IsConverted()
+    {
+        var node = cluster.Pick([.. cluster.Simulator.ClientTargets]);
+        var read = new TaskCompletionSource<Outcome?>();
+        cluster.Simulator.Request(
+            node, new GetRequest(TableType.CatalogKey(name), GetOptions.None),
+            outcome => cluster.Runtime.Post(node: null, () => read.SetResult(outcome)));
+        return await read.Task is Found found && TableCodec.Decode(found.Siblings[0].Value!) is var table
+            && table.Indexes.All(index => index.Kind == IndexKinds.Tagged(table, index));
     }
 
     private async Task ToggleStream()

@@ -31,7 +31,8 @@ public class EarlyReapingTests
 
     private static Key KeyOf(int number) => Key.OfSorted(ConsistentCluster.Type, "queue", "jobs", $"{number:D6}");
 
-    private int Left(int count) => Enumerable.Range(0, count).Count(i => _c.RowAt(_c.Cluster.Nodes[0], KeyOf(i)).Exists);
+    private int Left(int count) =>
+        Enumerable.Range(0, count).Count(i => _c.RowAt(_c.Cluster.Nodes[0], KeyOf(i)).Exists);
 
     private void Delete(int count)
     {

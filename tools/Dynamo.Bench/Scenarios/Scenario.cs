@@ -113,6 +113,10 @@ internal sealed record Scenario(
         {
             Schedule = DynamoDbScenario.Schedule,
         },
+        new("dynamodb-indexes", false, "writes and queries with each kind of global index", IndexKindsScenario.Round)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
         new("dynamodb-queue", false, "Query for the head of a queue, behind its tombstones", QueueScenario.Round)
         {
             Schedule = DynamoDbScenario.Schedule,
@@ -234,6 +238,7 @@ internal sealed record Scenario(
         StreamsScenario.Comparison,
         .. TasksScenario.Comparisons,
         QueueScenario.Comparison,
+        .. IndexKindsScenario.Comparisons,
         .. ColdScenario.Comparisons,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,

@@ -43,6 +43,7 @@ internal static class TasksScenario
 
         yield return await Measure(Loading, () => large.Fill(env.Nodes, cancel));
         var loaded = await EnableRecovery("large");
+        while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
         yield return await Measure(Restore, () => RestoreTo("large", "restored", loaded));
         await calls.CheckCount("'TableName':'restored'", items);
         other.Begin(env.Nodes);

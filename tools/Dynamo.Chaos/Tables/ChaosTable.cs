@@ -33,10 +33,17 @@ internal static class ChaosTable
         BillingMode = BillingMode.PAY_PER_REQUEST,
         AttributeDefinitions = Definitions(Partition, Sort, Global.Partition),
         KeySchema = [new(Partition, KeyType.HASH), new(Sort, KeyType.RANGE)],
+        Tags = [KindTag(Global, isPartitioned: true), KindTag(Added, isPartitioned: true)],
         StreamSpecification = new() { StreamEnabled = true, StreamViewType = StreamViewType.NEW_AND_OLD_IMAGES },
         LocalSecondaryIndexes = [new() { IndexName = Local.Name, KeySchema = KeysOf(Local), Projection = Everything }],
         GlobalSecondaryIndexes =
             [new() { IndexName = Global.Name, KeySchema = KeysOf(Global), Projection = Everything }],
+    };
+
+    public static TagResourceRequest Convert(bool isPartitioned) => new()
+    {
+        ResourceArn = $"arn:aws:dynamodb:us-east-1:123456789012:table/{Name}",
+        Tags = [KindTag(Global, isPartitioned)],
     };
 
     public static UpdateTableRequest AddIndex() => new()
@@ -89,6 +96,9 @@ internal static class ChaosTable
             if (!expected.Remove(item)) return $"returned an item twice, or one that the table lacks: {item}";
         return expected.Count == 0 ? null : $"missed {expected.Count} of the table's items, such as {expected.First()}";
     }
+
+    private static Tag KindTag(ChaosIndex index, bool isPartitioned) =>
+        new() { Key = $"dynamo:index:{index.Name}", Value = isPartitioned ? "partitioned" : "colocated" };
 
     private static SdkItem ValueOf(long writer) => new()
     {

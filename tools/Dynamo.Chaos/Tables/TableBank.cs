@@ -43,6 +43,7 @@ internal sealed class TableBank : Bank
         _hotItem.Run(stop),
         _mirror.Run(_sdk.Count, options.Seed + 7_000, stop),
         _restores.Run(stop),
+        ConvertIndex(TimeSpan.FromMinutes(options.Minutes / 6), new Prng(options.Seed + 8_000), stop),
         Touch(new Prng(options.Seed + 5_000), stop),
         AddIndex(TimeSpan.FromMinutes(options.Minutes / 2), new Prng(options.Seed + 6_000), stop));
 
@@ -148,6 +149,18 @@ internal sealed class TableBank : Bank
         {
             if ((await _sdk.Send(random.Below(_sdk.Count), AddIndexIfMissing)).Response is not null) return;
             await Task.Delay(RetryPause, CancellationToken.None);
+        }
+    }
+
+    // It ends early in the run, so that the final check reads entries that were kept under faults.
+    private async Task ConvertIndex(TimeSpan every, Prng random, CancellationToken stop)
+    {
+        foreach (var request in new[] { ChaosTable.Convert(isPartitioned: false), ChaosTable.Convert(true) })
+        {
+            await Task.Delay(every, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            while (!stop.IsCancellationRequested
+                && (await _sdk.Send(random.Below(_sdk.Count), db => db.TagResourceAsync(request))).Response is null)
+                await Task.Delay(RetryPause, CancellationToken.None);
         }
     }
 

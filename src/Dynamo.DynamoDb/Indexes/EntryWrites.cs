@@ -1,0 +1,94 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The entries that one compare-and-set or transaction needs beforehand, and those that it replaces.</summary>
+/// <remarks>Every write of an item passes through it. For a table without builds it does nothing.</remarks>
+internal sealed class EntryWrites(SweepStore store)
+{
+    private List<(TableDefinition Table, IndexEntry Entry)>? _added;
+    private List<IndexEntry>? _replaced;
+
+    /// <summary>Replaces an item and its entries in the background. Returns false if the item has changed.</summary>
+    public static async Task<bool> Replace(
+        SweepStore store, TableDefinition table, Key key, ItemRow old, Value? value, Capture? capture = null)
+    {
+        var entries = new EntryWrites(store);
+        value = entries.Add(table, key, old, value);
+        await entries.Put(call: null).ConfigureAwait(false);
+        var stored = await store.CompareAndSet(key, old.Context, value, capture: capture).ConfigureAwait(false);
+        await entries.CleanUp(isApplied: stored is not null).ConfigureAwait(false);
+        return stored is not null;
+    }
+
+    /// <summary>Notes the change of an item, and returns its new value with the receipts.</summary>
+    /// <param name="table">The definition.</param>
+    /// <param name="key">The item's key.</param>
+    /// <param name="old">The version that the write must replace. It may be null only without builds.</param>
+    /// <param name="value">The new value with its terms, or null for a delete.</param>
+    public Value? Add(TableDefinition table, Key key, ItemRow? old, Value? value)
+    {
+        if (!table.HasBuilds) return value;
+        Invariant.Holds(old is { Version: not 0 }, "A write with entries replaces a known version.");
+        var before = old!.Value is null ? [] : IndexedValue.TermsOf(old.Value);
+        var terms = value is null ? [] : IndexedValue.TermsOf(value);
+        foreach (var index in table.Indexes.Where(static index => index.Build is not null))
+        {
+            // A term without a receipt may come from a write that has escaped the backfill.
+            var (entry, term) = (IndexEntry.Of(index, key.Name, before), IndexTerms.Find(index, terms));
+            if (entry is not null && !entry.Place.Term.Span.SequenceEqual(term))
+            {
+                (_replaced ??= []).Add(entry);
+                entry = null;
+            }
+
+            if (term is null) continue;
+            if (entry is null)
+                (_added ??= []).Add((table, entry = new(index, new IndexPlace(term, key.Name.ToArray()), old.Version)));
+            terms.Add(index.Build!.Receipt(entry.Base));
+        }
+
+        return value is null ? null : IndexedValue.Create(terms, IndexedValue.PayloadOf(value).Span);
+    }
+
+    /// <summary>Stores the new entries, for a client's call or, if that is null, in the background.</summary>
+    /// <exception cref="ApiException">An entry may be missing, so the items must not be written.</exception>
+    public Task Put(ApiCall? call) => _added switch
+    {
+        null => Task.CompletedTask,
+        [var only] => Put(only.Entry, call),
+        _ => PutAll(call),
+    };
+
+    /// <summary>Deletes the entries that a write with a known outcome has left stale. It throws nothing.</summary>
+    /// <remarks>The winner of a conflict may have the same term and base, so a loser's entries are checked.</remarks>
+    public async Task CleanUp(bool isApplied)
+    {
+        var work = isApplied && _replaced is not null ? SweepStore.ForEach(_replaced, Delete, default)
+            : !isApplied && _added is not null ? SweepStore.ForEach(_added, Collect, default)
+            : Task.CompletedTask;
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private Task PutAll(ApiCall? call) => SweepStore.ForEach(_added!, added => Put(added.Entry, call), default);
+
+    private Task Delete(IndexEntry entry) => store.Execute(entry.Request(isPut: false, SweepStore.Timeout));
+
+    private Task Collect((TableDefinition Table, IndexEntry Entry) added) =>
+        StaleEntries.Collect(store, added.Table, added.Entry, fences: false);
+
+    private async Task Put(IndexEntry entry, ApiCall? call)
+    {
+        while (true)
+        {
+            var request = entry.Request(isPut: true, call is null ? SweepStore.Timeout : ItemStore.TimeToWrite(call));
+            var outcome = await store.Execute(request).ConfigureAwait(false);
+            if (outcome is Stored) return;
+
+            // The entry's voter has failed, and another may succeed.
+            if (outcome is Unavailable { MayTakeEffect: true } && call is not null) continue;
+            var error = ApiException.From(outcome);
+            throw error.Status < 500 ? error : ApiException.Unavailable(
+                $"Nothing was written, because the partition of the index {entry.Index.Name} for this item "
+                + "has no majority or is too slow. Retry later.");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Adds and drops builds until each global index has the kind that it should. Any node may do so.</summary>
+/// <remarks>
+/// A build's bucket is listed for purging before it is used. It is therefore purged however the build leaves the
+/// definition, and not before.
+/// </remarks>
+internal sealed class IndexConversion(DynamoDbService service)
+{
+    private Catalog Catalog => service.Catalog;
+
+    private bool IsSupported => service.Node.View()?.FormatLevel >= IndexBuild.Level;
+
+    /// <summary>Returns whether a table needs a step. The generation is null if it is not known.</summary>
+    public bool IsDue(TableDefinition table, long? generation) => IsSupported && table.Indexes.Any(index =>
+        index.InitialKind is not null || WantsBuild(table, index) != index.Build is not null
+        || (index.Build is { } build
+            && (build.State == BuildState.Draining || build.Generation != (generation ?? build.Generation))));
+
+    /// <summary>Stores a new table, whose builds are complete because it has no items, and returns it.</summary>
+    public async Task<TableDefinition> Create(TableDefinition table)
+    {
+        var created = IsDue(table, null) ? await Plan(table, BuildState.Ready).ConfigureAwait(false) : table;
+        await Catalog.Create(created).ConfigureAwait(false);
+        return created;
+    }
+
+    /// <summary>Returns a table whose new indexes need no step unless they are to be partitioned.</summary>
+    public TableDefinition WithoutUnneededSteps(TableDefinition table) => table with
+    {
+        Indexes =
+            [.. table.Indexes.Select(index => WantsBuild(table, index) ? index : index with { InitialKind = null })],
+    };
+
+    /// <summary>Takes the steps that need no pass over the table.</summary>
+    public async Task Run(TableDefinition listed)
+    {
+        while (await Catalog.Reread(listed).ConfigureAwait(false) is { IsServing: true } table)
+        {
+            if (table.Builds.Any(static build => build.State == BuildState.Draining))
+                await Catalog.Settle(table.Name).ConfigureAwait(false);
+            var next = await Plan(table, BuildState.Filling).ConfigureAwait(false);
+            var before = TableCodec.Encode(table);
+            if (TableCodec.Encode(next).Equals(before)) return;
+            await Catalog.TryChange(table, current => TableCodec.Encode(current).Equals(before) ? next : current)
+                .ConfigureAwait(false);
+            service.Sweeper.Wake();
+        }
+    }
+
+    /// <summary>Replaces the builds that an accepted loss may have damaged, and waits until none is read.</summary>
+    public async Task AfterLoss()
+    {
+        var tables = (await Catalog.List().ConfigureAwait(false)).Where(static table => table.HasBuilds).ToList();
+        await SweepStore.ForEach(tables, Run, CancellationToken.None).ConfigureAwait(false);
+        if (tables.Count > 0) await Catalog.Settle().ConfigureAwait(false);
+    }
+
+    // Without a tag, an existing index keeps its kind.
+    private bool WantsBuild(TableDefinition table, IndexDefinition index) =>
+        !index.IsLocal && (IndexKinds.Tagged(table, index) ?? index.InitialKind) switch
+        {
+            null => index.Build is { State: not BuildState.Draining },
+            IndexKinds.Automatic => service.Node.Ring.Nodes.Length >= service.PartitionIndexesFrom,
+            var kind => kind == IndexKinds.Partitioned,
+        };
+
+    // After a loss, the sweep may have finished passes for ids that the definition has forgotten.
+    private async Task<TableDefinition> SkipUsedIds(TableDefinition table)
+    {
+        var state = await service.Items.Background.ReadState(table.Id).ConfigureAwait(false);
+        return table with { LastIndexId = Math.Max(table.LastIndexId, state.LastIndexId) };
+    }
+
+    private async Task<TableDefinition> Plan(TableDefinition table, BuildState initial)
+    {
+        long? generation = null;
+        var next = table;
+        foreach (var index in table.Indexes)
+        {
+            var (build, isWanted) = (index.Build, WantsBuild(table, index));
+            if (isWanted || build is not null)
+                generation ??= await service.Histories.ReadGeneration(table).ConfigureAwait(false);
+            if (build?.State == BuildState.Draining || build?.Generation != generation) build = null;
+            if (build is null && isWanted)
+            {
+                if (initial == BuildState.Filling) next = await SkipUsedIds(next).ConfigureAwait(false);
+                build = IndexBuild.Next(next, generation!.Value, initial);
+                next = next with { LastIndexId = build.Id, SchemaVersion = table.SchemaVersion + 1 };
+                await Catalog.ListForPurging(build.BucketId).ConfigureAwait(false);
+            }
+            else if (build is not null && !isWanted)
+            {
+                build = build with { State = BuildState.Draining };
+            }
+
+            next = next.WithChanged(index with { Build = build, InitialKind = null });
+        }
+
+        return next;
+    }
+}

@@ -1,0 +1,33 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Deletes the entries that no item has and no write can use. Safety depends on no clock.</summary>
+internal static class StaleEntries
+{
+    /// <summary>Returns whether an entry's write has had time to arrive. A wrong clock only costs it a retry.</summary>
+    public static bool IsOld(Found entry, SweepLimits limits, TimeProvider time) =>
+        (time.GetUtcNow() - DateTimeOffset.UnixEpoch - TimeSpan.FromMicroseconds(entry.Siblings[0].Timestamp))
+        .Duration() >= limits.FenceAfter;
+
+    /// <summary>Deletes an entry if its item has passed the base version without it.</summary>
+    /// <param name="store">The store.</param>
+    /// <param name="table">The table.</param>
+    /// <param name="entry">The entry.</param>
+    /// <param name="fences">Whether to rewrite an item that still has the base, so that the write must fail.</param>
+    public static async Task Collect(SweepStore store, TableDefinition table, IndexEntry entry, bool fences)
+    {
+        // A missing row proves nothing: a voter that has missed the reaping can bring the base tombstone back.
+        var key = Candidates.KeyOf(table, entry.Place);
+        var read = new GetRequest(key, new GetOptions { Timeout = SweepStore.Timeout }) { NamesTombstone = true };
+        var row = ItemRow.Of(await store.Execute(read).ConfigureAwait(false));
+        if (row.Version == entry.Base && fences)
+        {
+            await store.CompareAndSet(key, row.Context, row.Value).ConfigureAwait(false);
+            row = ItemRow.Of(await store.Execute(read).ConfigureAwait(false));
+        }
+
+        var current = row.Value is null ? null : IndexEntry.Of(entry.Index, key.Name, IndexedValue.TermsOf(row.Value));
+        if (row.Version <= entry.Base || (current?.Base == entry.Base && current.Place.Equals(entry.Place))) return;
+        var outcome = await store.Execute(entry.Request(isPut: false, SweepStore.Timeout)).ConfigureAwait(false);
+        if (outcome is not Stored) throw ApiException.From(outcome);
+    }
+}
