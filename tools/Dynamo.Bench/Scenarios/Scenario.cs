@@ -134,6 +134,8 @@ internal sealed record Scenario(
             SkipReason = SlowDisk.SkipReason,
             Schedule = ColdScenario.Schedule,
         },
+        ResizeScenario.Scenario,
+        CapacityScenario.Scenario,
         new(
             "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
             JournalScenario.Round)
@@ -240,6 +242,7 @@ internal sealed record Scenario(
         QueueScenario.Comparison,
         .. IndexKindsScenario.Comparisons,
         .. ColdScenario.Comparisons,
+        CapacityScenario.Comparison,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
         .. JournalQueriesScenario.Comparisons,
@@ -253,6 +256,7 @@ internal sealed record Scenario(
         new("idle", Sample.Processors, 0.05),
         .. AvailabilityScenario.Limits,
         .. ColdScenario.Limits,
+        .. ResizeScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
         .. RegionsScenario.Limits,
