@@ -9,12 +9,12 @@ public class EarlyReapingTests
     [Fact]
     public void A_queue_loses_its_oldest_tombstones_first()
     {
-        Delete(4_500);
+        Delete(2_500);
         _c.Run(2);
 
-        Assert.InRange(Left(4_500), 2_048, 4_096);
+        Assert.InRange(Left(2_500), 1_024, 2_048);
         Assert.False(_c.RowAt(_c.Cluster.Nodes[0], KeyOf(0)).Exists);
-        Assert.True(_c.RowAt(_c.Cluster.Nodes[0], KeyOf(4_499)).Exists);
+        Assert.True(_c.RowAt(_c.Cluster.Nodes[0], KeyOf(2_499)).Exists);
     }
 
     [Fact]
@@ -26,7 +26,7 @@ public class EarlyReapingTests
         _c.Cluster.Wire = static (_, _, message) => message is not PageGet;
         _c.Run(60);
 
-        Assert.InRange(Left(25_000), 0, 4_096);
+        Assert.InRange(Left(25_000), 0, 2_048);
     }
 
     private static Key KeyOf(int number) => Key.OfSorted(ConsistentCluster.Type, "queue", "jobs", $"{number:D6}");

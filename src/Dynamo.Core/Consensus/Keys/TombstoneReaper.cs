@@ -12,7 +12,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private const int MaxTracked = 10_000, MaxBatch = 256;
 
     // Range reads pay for every tombstone that they pass, so beyond this number the oldest are reaped early.
-    private const int MaxWaiting = 4_096;
+    private const int MaxWaiting = 2_048;
 
     private static readonly TimeSpan ExpiryRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan HurryEvery = TimeSpan.FromMilliseconds(100);
