@@ -103,7 +103,7 @@ public sealed class TablesTests(ConsoleFixture fixture) : BrowserTest(fixture)
         });
         await Expect(page["tables"].Locator("[data-key='orders'] td"))
             .ToHaveTextAsync(
-                ["active", "<b>id</b>", "none counted", "–", "by-id (global) backfilling", "–"]);
+                ["active", "<b>id</b>", "none counted", "–", "by-id (global, colocated) backfilling", "–"]);
 
         foreach (var names in Enumerable.Range(1, 999).Select(static i => $"table-{i:000}").Chunk(32))
             await Task.WhenAll(names.Select(name => catalog.Create(new TableDefinition(name, name, key, null))));
