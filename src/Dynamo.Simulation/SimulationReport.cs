@@ -70,9 +70,6 @@ public sealed record SimulationReport
     /// <summary>The clients' observations in a run of <c>streams</c>; null elsewhere.</summary>
     internal StreamHistory? Streams { get; init; }
 
-    /// <summary>The failures that a known limit explains. They do not affect the exit code.</summary>
-    public IReadOnlyList<Finding> ExpectedFindings { get; internal init; } = [];
-
     /// <summary>The names of the situations that a run of <c>tables</c> has reached; none elsewhere.</summary>
     internal IReadOnlyCollection<string> Situations { get; init; } = [];
 

@@ -145,8 +145,6 @@ internal static class SimulateCommand
         var report = Simulations.Run(environment, bug?.Name, traceWriter);
         traceWriter?.Flush();
         foreach (var finding in report.Findings) terminal.Text.WriteLine(finding);
-        foreach (var (limit, message) in report.ExpectedFindings)
-            terminal.Text.WriteLine($"expected, because {limit}: {message}");
         if (report.LostToLastWriteWins is { } lost)
             terminal.Text.WriteLine(
                 $"last-write-wins: {lost} of {report.AcknowledgedByLastWriteWins} acknowledged adds are lost; "

@@ -23,14 +23,15 @@ internal static class ReplicaUpdate
             let body = update.Structure(action)
             where body is not null
             select (action, Region: body.RequiredString("RegionName", 1, 64), body)).ToList();
+        if (updates.SelectMany(static update => update.body.Json.EnumerateObject())
+            .Where(static member => member is { Name: not "RegionName", Value.ValueKind: not JsonValueKind.Null })
+            .Select(static member => member.Name).FirstOrDefault() is { } setting)
+            throw ApiException.InvalidParameter(
+                $"Dynamo.Akka does not implement settings for single replicas. Remove {setting} from ReplicaUpdates.");
         UnsupportedParameters.Check(request);
-        if (updates is not [var (kind, region, parameters)] || OtherChanges.Any(request.Has))
+        if (updates is not [var (kind, region, _)] || OtherChanges.Any(request.Has))
             throw ApiException.InvalidParameter(
                 "A request with ReplicaUpdates must create, update or delete one replica, and change nothing else");
-        if (parameters.Json.EnumerateObject().Select(static member => member.Name)
-            .FirstOrDefault(member => member != "RegionName" && parameters.Has(member)) is { } setting)
-            throw ApiException.InvalidParameter(
-                $"Dynamo.Akka does not implement settings for single replicas. Remove {setting} from the request.");
         if (region == call.Service.Region.Name)
             throw ApiException.Validation(
                 $"Cannot add, delete, or update the local region {region} through ReplicaUpdates. "

@@ -11,9 +11,6 @@ internal sealed class RunJournal
 
     public Verdict Verdict { get; } = new();
 
-    /// <inheritdoc cref="SimulationReport.ExpectedFindings"/>
-    public List<Finding> Expected { get; } = [];
-
     /// <inheritdoc cref="SimulationReport.Situations"/>
     public SortedSet<string> Situations { get; } = new(StringComparer.Ordinal);
 

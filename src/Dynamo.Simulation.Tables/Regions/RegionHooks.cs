@@ -21,11 +21,16 @@ internal class RegionHooks : TableMutant
         Bug<OneStamp>("one-stamp-for-all-steps", "the steps of a combined write share one stamp"),
     ];
 
+    /// <summary>A condition on a request and its operation, while which the request waits, or null.</summary>
+    public Func<TableProcess, string?, ClientRequest, bool>? Holds { get; set; }
+
     public virtual Task<JsonElement> Call(PeerCall call) => call.Send(call);
 
     public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
     {
-        if (Operation == Rival && TableRuntime.NextDouble() < (request is GetRequest ? 0.03 : 0.5))
+        while (Holds?.Invoke(process, Operation, request) == true)
+            await Task.Delay(TimeSpan.FromMilliseconds(100), process.Service.Time);
+        if (Operation == Rival && Holds is null && TableRuntime.NextDouble() < (request is GetRequest ? 0.03 : 0.5))
             await Task.Delay(TimeSpan.FromSeconds(15) * TableRuntime.NextDouble(), process.Service.Time);
         return await process.Execute(Alter(request));
     }

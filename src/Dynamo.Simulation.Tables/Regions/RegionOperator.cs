@@ -22,7 +22,7 @@ internal sealed class RegionOperator(
         await clients.Fill(_first, 8);
         await Task.WhenAll(_first.AddReplica(regions[1]), clients.Fill(_first, 8));
         clients.Regions.Add(regions[1]);
-        if (_random.Chance(0.5)) await AddThird();
+        if (_random.Chance(0.4)) await AddThird();
         await _first.AwaitPeers();
         var isolated = _first.Pick(clients.Regions);
         network.Isolate(isolated);
@@ -42,15 +42,7 @@ internal sealed class RegionOperator(
     {
         if (clients.Regions.Count == regions.Length) return;
         journal.Situations.Add("a replica added under faults");
-        if (_random.Chance(0.5))
-        {
-            network.OnJoin = () =>
-            {
-                network.Separate(regions[2], _first, 18 * Second);
-                _first.Runtime.After(node: null, 4 * Second, () => network.Separate(regions[2], regions[1], 22 * Second));
-            };
-        }
-
+        if (_random.Chance(0.7)) network.OnJoin = () => _first.Start("a new replica's cuts", SeparateNewReplica);
         await AddThird();
     }
 
@@ -66,8 +58,12 @@ internal sealed class RegionOperator(
         else if (kind < 9) await region.Call("UpdateTable", Table.SetIndex(isOn: _random.Chance(0.5)));
         else if (kind < 10) await Restart(region, static _ => { });
         else if (kind < 13 && !_hasStream) _ = region.Inside(Trim);
-        else _ = region.Inside((local, table) => Compete(region, local, table.Replicas!.PeerIn(other.Region.Name)));
+        else StartRival(region, other);
     }
+
+    /// <summary>Runs a second follower of a peer for a few seconds.</summary>
+    public static void StartRival(TableCluster region, TableCluster peer) =>
+        _ = region.Inside((local, table) => Compete(region, local, table.Replicas!.PeerIn(peer.Region.Name)));
 
     /// <summary>Deletes, loses or rolls back one of the regions. The others must keep every write.</summary>
     public Task EndOneReplica()
@@ -96,6 +92,15 @@ internal sealed class RegionOperator(
         nodes.ForEach(whileDown);
         await region.Delay(Second);
         foreach (var node in nodes) region.Simulator.Start(node);
+    }
+
+    // The new replica can copy an item, and then meets the region that has deleted it before it learns of that.
+    private async Task SeparateNewReplica()
+    {
+        network.Separate(regions[2], _first, 20 * Second);
+        await _first.Delay(9 * Second);
+        network.Separate(regions[2], regions[1], 18 * Second);
+        await clients.DeleteOld(_first);
     }
 
     private async Task AddThird()

@@ -81,6 +81,8 @@ internal sealed class RegionRun
     // Each phase returns the liveness violation, or null. The faults of all regions start after the preparation.
     private string? Start(int region) => region == _regions.Length
         ? Await("the first replica", _operator.Prepare)
+            ?? Await("a race", () => new RegionRaces(_regions, _network, _clients).Run(_environment.Seed))
+            ?? (_environment.Seed % 6 == 4 ? Await("the third replica", _operator.AddThirdUnderFaults) : null)
         : _regions[region].Simulator.Network.WithoutFaults(() => _faults[region].Start(() => Start(region + 1)));
 
     private string? RunFaults()

@@ -58,7 +58,7 @@ public sealed partial class TableValidationTests
     [InlineData("'AttributeDefinitions':[]", "Validation", "At least one of")]
     [InlineData("'BillingMode':'PROVISIONED'", "Validation", "must both be specified")]
     [InlineData("'StreamSpecification':{'StreamEnabled':true}", "Validation", "stream view type is required")]
-    [InlineData("'ReplicaUpdates':[{'Create':{'RegionName':'eu-west-1'}}]", "Validation", "is not a peer")]
+    [InlineData("'MultiRegionConsistency':'STRONG'", "Validation", "global tables")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{}]", "Validation", "must not be null")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'idx'}}]", "ResourceNotFound", "Index idx")]
     [InlineData("'GlobalSecondaryIndexUpdates':[{'Create':{" + Index + ",'KeySchema':[sk:HASH]}}]",
