@@ -39,7 +39,8 @@ internal static class Simulations
     public static SimulationEnvironment Generate(
         ulong seed, FaultProfile profile, int? nodes = null, int? operations = null) => profile.Name == Tables
         ? TableEnvironment.Generate(seed, profile, nodes, operations)
-        : profile.Name == Regions ? TableEnvironment.Generate(seed, profile, nodes ?? 3, operations) with { Newcomers = 1 }
+        : profile.Name == Regions
+            ? TableEnvironment.Generate(seed, profile, nodes ?? 3, operations) with { Newcomers = 1 }
         : SimulationEnvironment.Draw(seed, profile, nodes, operations);
 
     /// <inheritdoc cref="SimulationRun.CarryOut"/>

@@ -41,7 +41,12 @@ internal sealed class DynamoDbCalls(TimeProvider time)
     /// <summary>Counts a call, or its part for one table, that admission control has rejected.</summary>
     public void RecordThrottled(string table)
     {
-        lock (_lock) SeriesOf(new DynamoDbCall { Table = table, TableExists = true }).Throttled++;
+        lock (_lock)
+        {
+            var series = SeriesOf(new DynamoDbCall { Table = table, TableExists = true });
+            series.UsedAt = time.GetTimestamp();
+            series.Throttled++;
+        }
     }
 
     /// <summary>Removes the series of deleted tables.</summary>

@@ -60,7 +60,8 @@ internal sealed record RegionSetting(string Name, IReadOnlyList<PeerRegion> Peer
 
     private static Func<string> OpenSecret(string key, string path, List<string> errors)
     {
-        if (ReloadableFile<TokenFile>.Open(path, TokenFile.Parse, out var error) is not { Current.Tokens: [_, ..] } file)
+        if (ReloadableFile<TokenFile>.Open(path, TokenFile.Parse, out var error)
+            is not { Current.Tokens: [_, ..] } file)
         {
             errors.Add($"{key}: the file {path} {(string.IsNullOrEmpty(error) ? "has no secret" : error)}.");
             return static () => "";

@@ -48,7 +48,8 @@ internal sealed class ReplicaClient(NodeClient node)
             {
                 var previous = barrier;
                 barrier = await Call<ReplicaBarrier>(
-                    "AwaitReplicas", table, new() { ["Barrier"] = JsonNode.Parse(TableCodec.Serialize(barrier)) }, cancel);
+                    "AwaitReplicas", table,
+                    new() { ["Barrier"] = JsonNode.Parse(TableCodec.Serialize(barrier)) }, cancel);
                 if (previous?.Regions.Except(barrier?.Regions ?? []).FirstOrDefault() is { } removed)
                     return new(table, previous.Regions, [$"The replica in {removed} was removed during the wait."]);
                 if (barrier is null) return new(table, [], []);

@@ -77,7 +77,8 @@ internal sealed class InFlightConsistent : InFlightCalls
     {
         var (record, options) = (read.Record, _get!.Options);
         if (read.Failure is not null) Result = read.Failure;
-        else if (_get.NamesTombstone && record.IsEmpty) this.ReadCommitted(_key, ConsistentOperation.ReadVersion, OnRead);
+        else if (_get.NamesTombstone && record.IsEmpty)
+            this.ReadCommitted(_key, ConsistentOperation.ReadVersion, OnRead);
         else if (_get.NamesTombstone && record.Siblings is [{ IsTombstone: true } tombstone])
             Result = new NotFound(Node.ContextOf(_key, tombstone.Dot), null) { Record = record.VersionsOnly() };
         else

@@ -14,7 +14,7 @@ public abstract record ClientRequest
 /// <summary>A request to read a key.</summary>
 public sealed record GetRequest(Key Key, GetOptions Options) : ClientRequest
 {
-    /// <summary>Whether the context of an absent consistent key names its tombstone, which is created if needed.</summary>
+    /// <summary>Whether an absent consistent key's context names its tombstone, creating one if needed.</summary>
     /// <remarks>
     /// A write with that context fails if the key has been written and deleted since. It needs protocol level 9, and is
     /// not serialized. The tombstone is in <see cref="NotFound.Record"/>.

@@ -67,7 +67,8 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
         {
             write.Evaluate(table, item);
             var isMarker = table.Replicas is not null && write.Write.Parameters.Kind == WriteKind.Delete;
-            if (write.Change is not { } change || (!isBlind && !isMarker && change is { Old: null, New: null })) continue;
+            if (write.Change is not { } change
+                || (!isBlind && !isMarker && change is { Old: null, New: null })) continue;
             stamp = table.NextStamp(stamp, write.Call.Time);
             changes.Add(stamp is null ? change : change with { Stamp = stamp });
             item = change.New;

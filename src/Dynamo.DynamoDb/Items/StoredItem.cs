@@ -28,7 +28,8 @@ internal sealed record StoredItem(Item Item, ReadOnlyMemory<byte> Context)
 
     /// <summary>Returns the value that stores an item, or for null a marker, with its index terms.</summary>
     public static Value Encode(TableDefinition table, Item? item, Stamp stamp = default) => IndexedValue.Create(
-        item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item), ImageOf(item, stamp).Body.Span);
+        item is null ? [IndexTerms.MarkerTerm(stamp.Time)] : IndexTerms.Of(table, item),
+        ImageOf(item, stamp).Body.Span);
 
     /// <summary>Returns the value that stores an image. A corrupt item is kept as it is, without terms.</summary>
     public static Value WithTerms(TableDefinition table, Value image) =>

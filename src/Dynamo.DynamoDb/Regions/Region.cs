@@ -37,7 +37,8 @@ internal sealed class Region(string name)
             throw ApiException.Validation(
                 $"The region {request.To} is not a peer of {name}. Add it to dynamo.dynamodb.peers on every node of "
                 + $"{name}. The peers are: {PeerNames}.");
-        var body = TableCodec.Serialize(new Dictionary<string, object> { ["TableName"] = table, ["Request"] = request });
+        var body =
+            TableCodec.Serialize(new Dictionary<string, object> { ["TableName"] = table, ["Request"] = request });
         try
         {
             var response = await peer(PeerOperations.For(request), body).ConfigureAwait(false);

@@ -19,7 +19,7 @@ internal sealed record StreamRequest(bool IsEnabled, string? ViewType)
     public string? EnabledViewType() => !IsEnabled ? null : ViewType ?? throw ApiException.InvalidParameter(
         "If stream is being enabled then stream view type is required");
 
-    /// <summary>Returns a table with a stream that starts at the given ends of its log, after any earlier one.</summary>
+    /// <summary>Returns a table whose new stream starts at the given ends of its log, after any earlier one.</summary>
     public TableDefinition Enable(TableDefinition table, DateTimeOffset now, long[] ends)
     {
         var history = table.History!;

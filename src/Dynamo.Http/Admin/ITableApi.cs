@@ -11,7 +11,7 @@ internal interface ITableApi
     /// <summary>Stops queries from using index entries from before a loss. Returns the failure, or null.</summary>
     Task<Outcome?> RebuildIndexes();
 
-    /// <summary>Returns the function that writes a table's imported items, or null if they are stored as sent.</summary>
+    /// <summary>Returns the writer of a table's imported items, or null if they are stored as sent.</summary>
     /// <param name="definition">The table's stored definition.</param>
     Func<ItemBatchWrite, Task<Outcome>>? ImporterFor(Value definition);
 }

@@ -45,7 +45,8 @@ internal static class ItemReplacement
         var capture = batch.Log is { } log ? new Capture(log) : null;
         var import = ctx.Node.TableApi()!.ImporterFor(found.Siblings[0].Value!);
         var outcomes = await Task.WhenAll(batch.Writes.Zip(
-            states, (write, state) => import?.Invoke(write) ?? Write(ctx, write, state, capture))).ConfigureAwait(false);
+            states, (write, state) => import?.Invoke(write) ?? Write(ctx, write, state, capture)))
+            .ConfigureAwait(false);
         await Respond(ctx, outcomes).ConfigureAwait(false);
     }
 

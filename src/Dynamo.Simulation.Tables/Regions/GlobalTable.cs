@@ -14,7 +14,8 @@ internal static class GlobalTable
     public static async Task AddReplica(this TableCluster region, TableCluster target)
     {
         await region.Until(async () =>
-            (await region.Call("UpdateTable", ReplicaUpdate("Create", target))).IsOk || await target.Status() is not null);
+            (await region.Call("UpdateTable", ReplicaUpdate("Create", target))).IsOk
+            || await target.Status() is not null);
         await region.Until(async () => await target.Status() == "ACTIVE");
     }
 
@@ -34,7 +35,8 @@ internal static class GlobalTable
         JsonElement? barrier = null;
         await region.Until(async () =>
         {
-            barrier = (await region.Insist("AwaitReplicas", new { TableName = Name, Barrier = barrier })).Body.Find("Result");
+            barrier = (await region.Insist("AwaitReplicas", new { TableName = Name, Barrier = barrier }))
+                .Body.Find("Result");
             return barrier!.Value.List("pending").Count == 0;
         });
         return barrier!.Value.List("regions").ConvertAll(static name => name.GetString()!);
@@ -83,6 +85,7 @@ internal static class GlobalTable
     private static object ReplicaUpdate(string action, TableCluster target) => new
     {
         TableName = Name,
-        ReplicaUpdates = new[] { new Dictionary<string, object> { [action] = new { RegionName = target.Region.Name } } },
+        ReplicaUpdates =
+            new[] { new Dictionary<string, object> { [action] = new { RegionName = target.Region.Name } } },
     };
 }

@@ -36,7 +36,8 @@ internal sealed class RegionChecker(RegionClients clients, RunJournal journal)
     // Returns the number of pages in the log, or null while a marker remains.
     private static async Task<long?> ReadIdleLength(LocalReplica local, TableDefinition table)
     {
-        var markers = await Candidates.Find(local.Store.Node, IndexTerms.RangeOfMarkers(table), 1000, SweepStore.Timeout);
+        var markers =
+            await Candidates.Find(local.Store.Node, IndexTerms.RangeOfMarkers(table), 1000, SweepStore.Timeout);
         foreach (var place in markers.Places)
         {
             if (await local.Store.Read(Candidates.KeyOf(table, place)) is { } found && ItemRow.Of(found).IsMarker)
@@ -58,7 +59,8 @@ internal sealed class RegionChecker(RegionClients clients, RunJournal journal)
             {
                 var page = (await region.Insist("GetRecords", new { ShardIterator = at = next })).Body;
                 changes.AddRange(page.List("Records").Select(static record => (
-                    record.Text("dynamodb", "Keys", "sk", "S")!, Requests.ValueOf(record.Find("dynamodb", "NewImage")))));
+                    record.Text("dynamodb", "Keys", "sk", "S")!,
+                    Requests.ValueOf(record.Find("dynamodb", "NewImage")))));
                 next = page.Text("NextShardIterator");
             }
         }
@@ -73,7 +75,8 @@ internal sealed class RegionChecker(RegionClients clients, RunJournal journal)
         await Regions[0].Until(async () =>
         {
             await Task.WhenAll(Regions.Select(static region => region.AwaitPeers()));
-            var (before, lengths) = (previous, await Task.WhenAll(Regions.Select(region => region.Inside(ReadIdleLength))));
+            var (before, lengths) =
+                (previous, await Task.WhenAll(Regions.Select(region => region.Inside(ReadIdleLength))));
             previous = lengths;
             return !lengths.Contains(null) && lengths.SequenceEqual(before);
         });

@@ -4,7 +4,7 @@ using Dynamo.DynamoDb;
 
 namespace Dynamo.Simulation.Tables;
 
-/// <summary>Pauses competing followers at each of their steps. Its subclasses are the planted bugs of regions.</summary>
+/// <summary>Pauses competing followers at each step. Its subclasses are the planted bugs of regions.</summary>
 internal class RegionHooks : TableMutant
 {
     /// <summary>The <see cref="TableMutant.Operation"/> of a follower that competes with the regular one.</summary>
@@ -130,7 +130,8 @@ internal class RegionHooks : TableMutant
             if (call.Operation.Name != "Pull") return await call.Send(call);
             var batch = await call.SendInstead<ChangeBatch>(call.Request<PullRequest>());
             var floor = _floors.GetValueOrDefault(call.From);
-            return PeerCall.Respond(batch with { Images = batch.Images.RemoveAll(image => image.Stamp().Time < floor) });
+            return PeerCall.Respond(
+                batch with { Images = batch.Images.RemoveAll(image => image.Stamp().Time < floor) });
         }
     }
 

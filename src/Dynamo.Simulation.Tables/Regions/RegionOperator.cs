@@ -168,7 +168,8 @@ internal sealed class RegionOperator(
         region.Simulator.Invariants = null;
         await Restart(region, node => node.Disk.Replace(snapshots[node]));
         var end = region.Now + (30 * Second);
-        await region.Until(async () => (await region.DescribeReplicas()).Text("status") == "DETACHED" || region.Now > end);
+        await region.Until(async () =>
+            (await region.DescribeReplicas()).Text("status") == "DETACHED" || region.Now > end);
         await clients.Regions[0].RemoveByForce(region);
     }
 }

@@ -70,7 +70,8 @@ public sealed class RequestModelTests : SharedClusterTest
         {
             var request = Spoil(JsonNode.Parse(sample), typeof(object), path);
             var response = (await Cluster.Post(operation, request.ToJsonString())).Body.GetRawText();
-            if (response.Contains("SerializationException") || response.Contains($"Remove {path[0].Name} "))
+            if (response.Contains("SerializationException")
+                || path.Any(member => response.Contains($"Remove {member.Name} ")))
                 return true;
         }
 

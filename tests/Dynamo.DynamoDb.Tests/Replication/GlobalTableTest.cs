@@ -7,7 +7,8 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>Two regions of one node, and a table in the first.</summary>
 public abstract class GlobalTableTest : IAsyncLifetime
 {
-    protected const string Table = "orders", Named = "'TableName':'orders'", EastName = "us-east-1", WestName = "eu-west-1";
+    protected const string Table = "orders", Named = "'TableName':'orders'",
+        EastName = "us-east-1", WestName = "eu-west-1";
 
     private readonly List<HttpPeer> _peers = [];
 
@@ -22,7 +23,8 @@ public abstract class GlobalTableTest : IAsyncLifetime
     public async Task InitializeAsync()
     {
         EastCluster = await TestCluster.StartAsync(static options => options with { Nodes = 1 });
-        WestCluster = await TestCluster.StartAsync(options => ConfigureWest(options with { Nodes = 1, Region = WestName }));
+        WestCluster =
+            await TestCluster.StartAsync(options => ConfigureWest(options with { Nodes = 1, Region = WestName }));
         EastCluster.Embedded.ConnectRegion(WestCluster.Embedded);
         await East.CreateTable(name: Table);
     }

@@ -29,7 +29,8 @@ public sealed class ReplicationTests : GlobalTableTest
             ["INSERT a - 1", "REMOVE a 1 -", "INSERT b - 1", "MODIFY b 1 2", "INSERT c - 1", "REMOVE c 1 -"],
             await West.Changes(arn.Replace(WestName, EastName)));
         await West.Call(
-            "PutItem", $"{Named},'Item':{{'pk':{{'S':'a'}},'v':{{'S':'3'}}}},'ConditionExpression':'attribute_not_exists(pk)'");
+            "PutItem",
+            $"{Named},'Item':{{'pk':{{'S':'a'}},'v':{{'S':'3'}}}},'ConditionExpression':'attribute_not_exists(pk)'");
 
         var backup = (await West.Call("CreateBackup", $"{Named},'BackupName':'all'")).Text("BackupDetails.BackupArn");
         await Eventually(async () =>
@@ -44,10 +45,12 @@ public sealed class ReplicationTests : GlobalTableTest
     {
         await AddReplica();
         Assert.Contains("already exist", await ErrorOf(Update("Create")));
-        await West.Call("UpdateTimeToLive", $"{Named},'TimeToLiveSpecification':{{'AttributeName':'t','Enabled':true}}");
+        await West.Call(
+            "UpdateTimeToLive", $"{Named},'TimeToLiveSpecification':{{'AttributeName':'t','Enabled':true}}");
         await West.SetStream(Table, null);
         await West.SetStream(Table, "KEYS_ONLY");
-        await Send(EastCluster, TestCluster.TargetOf("UpdateTable"), $"{Named},'DeletionProtectionEnabled':true", WestName);
+        await Send(
+            EastCluster, TestCluster.TargetOf("UpdateTable"), $"{Named},'DeletionProtectionEnabled':true", WestName);
         await AwaitPeers(WestCluster);
 
         var east = await East.Call("DescribeTable", Named);

@@ -352,6 +352,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     {
         var request = new ScanRequest(_table.Bucket, default, new PartitionId(_store.Node.Ring.PartitionCount - 1), 100);
         var items = await Pages.Scan(_store.Node, request).ToListAsync();
-        return items.Select(static item => StoredItem.Of(item.Found)!.Item["pk"]!.Value.AsString()).Order(StringComparer.Ordinal);
+        return items.Select(static item => StoredItem.Of(item.Found)!.Item["pk"]!.Value.AsString())
+            .Order(StringComparer.Ordinal);
     }
 }

@@ -109,7 +109,8 @@ internal sealed class RegionRun(Fleet fleet, SdkConnections sdk, CancellationTok
     private Task<Dictionary<string, string>> Scan(int node) => sdk.Repeat(
         node,
         async db => (await db.Paginators.Scan(new ScanRequest(RegionClient.Table)).Responses.ToListAsync(cancel))
-            .SelectMany(static page => page.Items).ToDictionary(static item => item["pk"].S, static item => item["v"].S),
+            .SelectMany(static page => page.Items)
+            .ToDictionary(static item => item["pk"].S, static item => item["v"].S),
         "the table cannot be scanned", cancel);
 }
 

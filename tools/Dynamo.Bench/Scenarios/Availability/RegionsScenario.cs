@@ -5,7 +5,7 @@ using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
-/// <summary>Measures the cost, the lag and the catch-up of a global table in two regions that are 80 ms apart.</summary>
+/// <summary>Measures the cost, the lag and the catch-up of a global table in two regions 80 ms apart.</summary>
 internal sealed class RegionsScenario(
     BenchEnvironment env, NodeFleet east, NodeFleet west, HttpClient http, CancellationToken cancel)
 {
@@ -41,7 +41,8 @@ internal sealed class RegionsScenario(
 
         Task<NodeFleet> Start(string name, string peer, DelayProxy toPeer)
         {
-            string[] region = [$"dynamo.dynamodb.region={name}", $"dynamo.dynamodb.peers.{peer}.endpoints={toPeer.Url}"];
+            string[] region =
+                [$"dynamo.dynamodb.region={name}", $"dynamo.dynamodb.peers.{peer}.endpoints={toPeer.Url}"];
             var own = env with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. region] };
             return NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
         }
