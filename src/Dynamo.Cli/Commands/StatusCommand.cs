@@ -99,7 +99,7 @@ internal static class StatusCommand
     }
 
     private static void Show(
-        Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, IReadOnlyList<string> actions,
+        Terminal terminal, ClusterResponse cluster, IReadOnlyList<Row> rows, List<string> actions,
         IReadOnlyList<SafetyFinding>? problems, TableNotes tables)
     {
         var topology = TopologyColumns.Of([.. rows.Select(static row => (row.Member.Zone, row.Member.RoundTripMs))]);

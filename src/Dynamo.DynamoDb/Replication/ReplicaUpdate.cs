@@ -18,16 +18,14 @@ internal static class ReplicaUpdate
     {
         var request = call.Request;
         var name = TableOperations.ReadName(request);
-        var updates = request.RequiredStructures("ReplicaUpdates", 1).SelectMany(static update =>
+        var entries = request.RequiredStructures("ReplicaUpdates", 1);
+        foreach (var entry in entries) RejectOthers(entry, Actions);
+        var updates = entries.SelectMany(static update =>
             from action in Actions
             let body = update.Structure(action)
             where body is not null
             select (action, Region: body.RequiredString("RegionName", 1, 64), body)).ToList();
-        if (updates.SelectMany(static update => update.body.Json.EnumerateObject())
-            .Where(static member => member is { Name: not "RegionName", Value.ValueKind: not JsonValueKind.Null })
-            .Select(static member => member.Name).FirstOrDefault() is { } setting)
-            throw ApiException.InvalidParameter(
-                $"Dynamo.Akka does not implement settings for single replicas. Remove {setting} from ReplicaUpdates.");
+        foreach (var update in updates) RejectOthers(update.body, "RegionName");
         UnsupportedParameters.Check(request);
         if (updates is not [var (kind, region, _)] || OtherChanges.Any(request.Has))
             throw ApiException.InvalidParameter(
@@ -43,6 +41,14 @@ internal static class ReplicaUpdate
         var peer = table.Replicas?.PeerIn(region) ?? throw ApiException.Validation(
             "Replica specified in the Replica Update or Replica Delete action of the request was not found.");
         return kind == "Delete" ? await Delete(call, table, peer).ConfigureAwait(false) : table;
+    }
+
+    private static void RejectOthers(RequestReader structure, params string[] supported)
+    {
+        var others = structure.Json.EnumerateObject().Select(static member => member.Name).Except(supported);
+        if (others.FirstOrDefault(structure.Has) is { } name)
+            throw ApiException.InvalidParameter(
+                $"Dynamo.Akka only creates and deletes replicas by region. Remove {name} from ReplicaUpdates.");
     }
 
     private static async Task<TableDefinition> Create(ApiCall call, TableDefinition table, string region)
