@@ -137,6 +137,8 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         var now = _wiring.Clock.Now;
         // This process was permanently removed from the Akka cluster, and continues without it.
         if (_cluster.IsTerminated) return;
+        // A node that is configured as its only seed forms its own cluster, and another join would race with that.
+        if (_cluster.Settings.SeedNodes is [var seed] && seed == _cluster.SelfAddress) return;
         var (step, contact) = ClusterFormation.Decide(_wiring.Self, peers, now - (_listeningSince ?? now), belonging);
         if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _nextJoinAt)) return;
         _nextJoinAt = now + JoinAgainAfter;
