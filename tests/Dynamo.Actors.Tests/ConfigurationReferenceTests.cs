@@ -95,9 +95,10 @@ public sealed class ConfigurationReferenceTests
             + string.Concat(rows);
     }
 
-    private static IEnumerable<string> Leaves(string path, HoconValue value) => value.IsObject()
-        ? value.GetObject().Items.SelectMany(item => Leaves($"{path}.{item.Key}", item.Value))
-        : [path];
+    private static IEnumerable<string> Leaves(string path, HoconValue value) =>
+        value.GetObject()?.Items is { Count: > 0 } items
+            ? items.SelectMany(item => Leaves($"{path}.{item.Key}", item.Value))
+            : [path];
 
     private static string RepositoryRoot([CallerFilePath] string file = "") =>
         Path.Combine(Path.GetDirectoryName(file)!, "..", "..");

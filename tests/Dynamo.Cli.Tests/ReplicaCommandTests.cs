@@ -11,13 +11,16 @@ public sealed class ReplicaCommandTests : TableCopyFixture
     [Fact]
     public async Task Copied_items_replicate_and_the_waits_report_a_lost_region()
     {
-        var (source, east) = (await StartWithTables("source"), await StartWithTables("east"));
+        var partitioned = Core.NodeSettings.Standard with { PartitionIndexesFrom = 1 };
+        var source = await StartWithTables("source");
+        var east = await Start("east", settings: partitioned, servesTables: true);
         await using var west = await EmbeddedCluster.StartAsync(new()
         {
             Nodes = 1,
             Partitions = east.Founding.PartitionCount,
             HttpPort = 0,
             DynamoDbPort = 0,
+            Settings = partitioned,
             Region = "eu-west-1",
         });
         east.ConnectRegion(west);
@@ -36,10 +39,11 @@ public sealed class ReplicaCommandTests : TableCopyFixture
         await Put(source, 2, "paid");
         await Put(source, 4, "open");
         await Sdk(source).DeleteItemAsync(Orders, KeyOf(3));
-        Exits(0, await Import(source.DynamoDbUrl, east));
+        Exits(0, await Import(source.DynamoDbUrl, east, "--deletes"));
         Exits(0, await Import(source.DynamoDbUrl, east, "--verify"));
         await east.Link(source);
         Assert.Contains("is in eu-west-1", Exits(0, await Run(east, "link", "wait", "--allow-unreplicated")).Text);
+        Assert.Equal("1=open 2=paid 4=open", await States(east, "by-state"));
         Assert.Equal("1=open 2=paid 4=open", await States(west, "by-state"));
 
         west.CutLink();
