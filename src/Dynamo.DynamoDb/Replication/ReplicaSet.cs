@@ -58,8 +58,8 @@ internal sealed record ReplicaSet(ulong Id, ulong Self, ImmutableArray<Replica> 
             return Detach(reported == ReplicaState.Removed ? "another region has removed it" : "it was rolled back");
 
         // A peer's later removals of markers wait for this replica, which then holds those markers itself.
-        return With(remote.Members)
-            with { Floor = own == ReplicaState.Joining ? Math.Max(Floor, remote.Floor) : Floor };
+        var floor = own == ReplicaState.Joining ? Math.Max(Floor, remote.Floor) : Floor;
+        return With(remote.Members) with { Floor = floor };
     }
 
     public ReplicaSet Detach(string reason) => this with { Detached = Detached ?? reason };
