@@ -48,22 +48,26 @@ public sealed class ConsistentTypeTests : IAsyncLifetime
         var node = await Start(SyncMode.Full);
         _store!.ReadLatency.Override = isCold;
         Assert.Equal("", await CreateType(node));
-
-        // The group's activation may interrupt the first write, whose version then differs from its ballot.
         Assert.IsType<Stored>(await node.Execute(Write));
-        var ballot = new Ballot((long)Assert.IsType<Stored>(await node.Execute(Write)).Version!);
         var group = new GroupId(Type, node.Ring.PartitionOf(Write.Key));
         var other = Enumerable.Range(0, 100).Select(static i => Key.Of(Type, "b", $"{i}"))
             .First(key => node.Ring.PartitionOf(key) != group.Partition);
 
-        // The row has a value, which reaping must never remove.
-        var remove = new TombstoneRemove(group, ballot.Epoch, [new Tombstone(Write.Key, ballot)]);
-        node.ActorSystem.ActorSelection("/user/dynamo/consensus").Tell(new FromNode(node.Self, remove));
+        // The row has a value, which reaping must never remove. The request must name the current epoch and the
+        // row's ballot, which a repeated round raises above the write's version.
+        var brief = new PutOptions { Timeout = TimeSpan.FromMilliseconds(500) };
+        await Eventually("the invariant is violated", async () =>
+        {
+            await node.Execute(Write with { Options = brief });
+            var ballot = ConsistentRow.Of(node.Store.Read(group.Partition, Write.Key).Stored).Accepted;
+            var remove = new TombstoneRemove(group, ballot.Epoch, [new Tombstone(Write.Key, ballot)]);
+            node.ActorSystem.ActorSelection("/user/dynamo/consensus").Tell(new FromNode(node.Self, remove));
+            return node.Reading().InvariantViolations > 0;
+        });
 
-        await Eventually(() => node.Reading().InvariantViolations == 1);
+        Assert.Equal(1, node.Reading().InvariantViolations);
         Assert.IsType<NotFound>(await node.Execute(new GetRequest(other, GetOptions.None)));
         Assert.IsType<Stored>(await node.Execute(Write with { Key = other }));
-        var brief = new PutOptions { Timeout = TimeSpan.FromMilliseconds(500) };
         Assert.False((await node.Execute(Write with { Options = brief })).IsSuccess);
     }
 
