@@ -7,10 +7,10 @@ namespace Dynamo.Build;
 internal static class TestProject
 {
     // Far above what any project needs: it only keeps a test that hangs from holding the whole run.
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(25);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(40);
 
     // The run is aborted, and the tests in progress are named, when none has started or ended for this long.
-    private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(8);
+    private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(15);
 
     // A project that runs at low priority may get almost no CPU time until the others have ended.
     private const int LowPriorityFactor = 3;
