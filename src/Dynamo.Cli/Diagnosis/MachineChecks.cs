@@ -120,7 +120,8 @@ internal static class MachineChecks
         var message = $"{free >> 20} MiB are free{DiskNotes.AndReusable(reusable)}.";
         yield return usable < MinFreeBytes ? Finding.Fail("disk", message, "A node needs at least 1 GiB.")
             : usable < LowFreeBytes
-                ? Finding.Warn("disk", message, "Allow twice the size of the data, for backups and the write-ahead log.")
+                ? Finding.Warn(
+                    "disk", message, "Allow twice the size of the data, for backups and the write-ahead log.")
             : Finding.Ok("disk", message);
     }
 
