@@ -302,7 +302,8 @@ internal sealed class PeerConnections(
         UseReportedAddress(peer, header, effects);
         if (!peer.IsMember) return;
         // Exchange hellos at once: a new process knows nothing about this one, and its own details may have changed.
-        effects.Add(HelloFor(peer, wantsReply: true, now));
+        // A new member rejects requests until a hello confirms that it is no longer rejected itself.
+        effects.Add(new SendHello(peer.Address, WantsReply: true, HearsYou: true));
         // A restart loses the fence. If it went unnoticed, the peer would relearn the fence only after a dropped put.
         effects.Add(new SendFence(peer.Node));
     }

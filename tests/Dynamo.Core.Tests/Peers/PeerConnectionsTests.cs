@@ -31,9 +31,22 @@ public sealed class PeerConnectionsTests
     public void A_new_process_gets_a_hello_and_the_fence_once()
     {
         Assert.NotNull(Receive(B, "b:1"));
-        Expect(new SendHello("b:1", WantsReply: true, HearsYou: false), new SendFence(B), new ReportAlive(B));
+        Expect(new SendHello("b:1", WantsReply: true, HearsYou: true), new SendFence(B), new ReportAlive(B));
         Assert.NotNull(Receive(B, "b:1"));
         Expect();
+    }
+
+    [Fact]
+    public void The_first_hello_for_a_new_member_ends_its_earlier_rejection()
+    {
+        var joiner = new HandshakeTracker(D);
+        joiner.OnMembers([A, B, C]);
+        joiner.OnRejectedBy(A, new PeerRejection(PeerRejectionCode.NotAMember).Text, false, false, _now);
+        Assert.NotNull(joiner.Rejection(_now));
+
+        Receive(D, "d:1", isHello: false);
+        joiner.OnHello(A, Assert.Single(_effects.OfType<SendHello>()).HearsYou, _now);
+        Assert.Null(joiner.Rejection(_now));
     }
 
     [Theory]
