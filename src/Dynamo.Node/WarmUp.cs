@@ -16,6 +16,9 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
 {
     // Enough keys to be the proposer of some and not of others. Optimized code is compiled later, in the background.
     private const int Rounds = 32;
+
+    // A busy node needs the whole timeout, but one whose peers are down would gain nothing from it.
+    private const int StallDivisor = 3;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly DryRunPort _port = new(node, backups);
@@ -33,14 +36,17 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
             while (_port.WhyNotServing().Length > 0 && !node.ActorSystem.WhenTerminated.IsCompleted)
                 await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
             limit.CancelAfter(config.WarmUpTimeout);
-            if (IsPending) await Exercise(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
+            using var stall = CancellationTokenSource.CreateLinkedTokenSource(limit.Token);
+            if (IsPending) await Exercise(stall).WaitAsync(stall.Token).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // A node that has not warmed up is only slower.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
             if (stopping.IsCancellationRequested) return;
-            var reason = fault is OperationCanceledException ? "dynamo.node.warm-up-timeout has passed." : fault.Message;
+            var reason = fault is not OperationCanceledException ? fault.Message
+                : limit.IsCancellationRequested ? "dynamo.node.warm-up-timeout has passed."
+                : "it has made no progress for a third of dynamo.node.warm-up-timeout.";
             node.Say(new NodeEvent(
                 EventLevel.Warning, EventNames.RehearsalFailed, "dynamo.node",
                 $"{node.Self} has not finished warming up, so its first requests may be slow: {reason}",
@@ -52,8 +58,10 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
         }
     }
 
-    private async Task Exercise(CancellationToken limit)
+    private async Task Exercise(CancellationTokenSource stall)
     {
+        var limit = stall.Token;
+        stall.CancelAfter(config.WarmUpTimeout / StallDivisor);
         var types = node.View.ConsistentTypes;
         using var calls = config.DynamoDbPort is not null && types.ContainsKey(TableType.Name)
             ? new WarmUpCalls(_port, config.Node.Settings.RequestTimeout)
@@ -62,14 +70,16 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
 
         while (!await AreGroupsLoaded().ConfigureAwait(false))
             await Task.Delay(PollInterval, limit).ConfigureAwait(false);
-        for (var succeeded = 0; succeeded < Rounds;)
+        for (var round = 0; round < Rounds; round++)
         {
             limit.ThrowIfCancellationRequested();
-            var name = Guid.NewGuid().ToString();
-            var round = calls?.PutAndGet(name) ?? PutAndGet(Key.Of(types.Keys.First(), "warm-up", name));
-            if (await round.ConfigureAwait(false)) succeeded++;
-            else await Task.Delay(PollInterval, limit).ConfigureAwait(false);
+            stall.CancelAfter(config.WarmUpTimeout / StallDivisor);
+            while (!await TryRound(Guid.NewGuid().ToString()).ConfigureAwait(false))
+                await Task.Delay(PollInterval, limit).ConfigureAwait(false);
         }
+
+        Task<bool> TryRound(string name) =>
+            calls?.PutAndGet(name) ?? PutAndGet(Key.Of(types.Keys.First(), "warm-up", name));
     }
 
     // A node responds to the survey only once it has loaded every group.
