@@ -29,6 +29,9 @@ public static class FreePorts
     /// </summary>
     public static int NextRow(int count) => Find(count, [0, Between]);
 
+    /// <summary>Returns the base of several rows of consecutive free ports, whose offsets from it ascend.</summary>
+    public static int NextRows(int count, params int[] offsets) => Find(count, offsets);
+
     private static int Find(int count, int[] offsets)
     {
         while (true)
