@@ -17,8 +17,9 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     public int HighestEpoch => Partitions.Max(partition => LatestOf(partition)?.Epoch ?? 0);
 
     /// <summary>Whether the voters of every group are its owners, and all of them are active and undamaged.</summary>
-    public bool AreSettled => simulator.HasOneRing && Partitions.All(IsSettled)
-        && !StoredRows.Any(static row => ReferenceEquals(row.Stored, StoreImage.CorruptRow));
+    public bool AreSettled => simulator.HasOneRing && Partitions.All(IsSettled) && !HasCorruptRows;
+
+    public bool HasCorruptRows => StoredRows.Any(static row => ReferenceEquals(row.Stored, StoreImage.CorruptRow));
 
     /// <summary>A description of each row on any disk, except the permanent one that an accepted loss leaves.</summary>
     public IEnumerable<string> Rows =>
@@ -62,7 +63,8 @@ internal sealed class ConsensusMonitor(Simulator simulator)
         $"{partition} has {LatestOf(partition)} for the owners [{string.Join(", ", OwnersOf(partition))}], and "
         + string.Join(", ", simulator.Present.Select(node => StateOf(node, partition)?.Report is { } report
             ? $"{node.Name} is {report.Role} in {report.Configuration.Epoch}"
-            : $"{node.Name} has no state"))).DefaultIfEmpty("all groups are settled"));
+            : $"{node.Name} has no state")))
+        .DefaultIfEmpty(HasCorruptRows ? "a corrupt row remains" : "all groups are settled"));
 
     private bool IsSettled(PartitionId partition) => LatestOf(partition) is { Epoch: > 0 } latest
         && latest.Nodes.Order().SequenceEqual(OwnersOf(partition).Order())

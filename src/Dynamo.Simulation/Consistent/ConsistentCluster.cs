@@ -64,8 +64,19 @@ internal sealed class ConsistentCluster
     }
 
     /// <summary>Waits until the voters of every group are its owners. Returns the liveness violation, or null.</summary>
-    public string? AwaitGroups() => _simulator.Poll(() => Groups.AreSettled) ? null
-        : $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";
+    public string? AwaitGroups()
+    {
+        if (_simulator.Poll(() => Groups.AreSettled)) return null;
+
+        // Only anti-entropy finds a corrupt row that no request reads, and its interval can exceed the liveness limit.
+        if (Groups.HasCorruptRows)
+        {
+            _simulator.Run((long)Environment.Settings.SyncEvery.TotalMicroseconds);
+            if (_simulator.Poll(() => Groups.AreSettled)) return null;
+        }
+
+        return $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";
+    }
 
     // The network may already be losing messages, so the request is repeated.
     private bool CreateType() => _simulator.Poll(() =>
