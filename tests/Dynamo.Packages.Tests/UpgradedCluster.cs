@@ -16,9 +16,13 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(30) };
 
+    /// <summary>The most nodes, from the first on, that serve the DynamoDB API if it is enabled.</summary>
+    public int TableNodes { get; init; } = int.MaxValue;
+
     public string[] Contacts => [RemoteAddressOf(0), RemoteAddressOf(1)];
 
-    public IEnumerable<string> DynamoDbUrls => _tablePorts.Select(static port => $"http://127.0.0.1:{port}");
+    public IEnumerable<string> DynamoDbUrls =>
+        _tablePorts.Take(TableNodes).Select(static port => $"http://127.0.0.1:{port}");
 
     public Uri Url(int node, string path) => new($"http://127.0.0.1:{_port + node}{path}");
 
@@ -30,7 +34,8 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
             $"dynamo.node.name=node{node + 1}", $"dynamo.http.port={_port + node}", "dynamo.cluster.partitions=16",
             $"dynamo.storage.folder={FolderOf(node)}",
             $"dynamo.cluster.members=[{string.Join(',', members)}]");
-        if (servesTables) arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
+        if (servesTables && node < TableNodes)
+            arguments = [.. arguments, "-D", $"dynamo.dynamodb.port={_tablePorts[node]}"];
         _nodes[node]?.Dispose();
         _nodes[node] = new LaunchedProcess(["dotnet", program, .. arguments], line => _log.Enqueue($"node{node + 1}: {line}"));
     }
