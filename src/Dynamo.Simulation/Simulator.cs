@@ -159,6 +159,17 @@ internal sealed partial class Simulator
         return condition();
     }
 
+    /// <summary>Makes the periodic verification of every stored value due, and starts anti-entropy.</summary>
+    public void VerifyStores()
+    {
+        foreach (var node in Present.Where(static node => node.Machine is not null).ToList())
+        {
+            foreach (var partition in node.Disk.Durable.Partitions.ToList())
+                Step(node, node.Name, new TreeDoubt(partition));
+            Step(node, static (machine, now, _) => machine.Repair(now));
+        }
+    }
+
     /// <summary>Sends a request to a node. <paramref name="done"/> gets null if the node is or goes down.</summary>
     public void Request(SimulatedNode node, ClientRequest request, Action<Outcome?> done)
     {

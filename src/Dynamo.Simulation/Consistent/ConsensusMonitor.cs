@@ -19,7 +19,12 @@ internal sealed class ConsensusMonitor(Simulator simulator)
     /// <summary>Whether the voters of every group are its owners, and all of them are active and undamaged.</summary>
     public bool AreSettled => simulator.HasOneRing && Partitions.All(IsSettled) && !HasCorruptRows;
 
-    public bool HasCorruptRows => StoredRows.Any(static row => ReferenceEquals(row.Stored, StoreImage.CorruptRow));
+    public bool HasCorruptRows => CorruptRows.Any();
+
+    private IEnumerable<string> CorruptRows =>
+        from row in StoredRows
+        where ReferenceEquals(row.Stored, StoreImage.CorruptRow)
+        select $"{row.Key} is corrupt on {row.Node}";
 
     /// <summary>A description of each row on any disk, except the permanent one that an accepted loss leaves.</summary>
     public IEnumerable<string> Rows =>
@@ -64,7 +69,7 @@ internal sealed class ConsensusMonitor(Simulator simulator)
         + string.Join(", ", simulator.Present.Select(node => StateOf(node, partition)?.Report is { } report
             ? $"{node.Name} is {report.Role} in {report.Configuration.Epoch}"
             : $"{node.Name} has no state")))
-        .DefaultIfEmpty(HasCorruptRows ? "a corrupt row remains" : "all groups are settled"));
+        .Concat(CorruptRows).DefaultIfEmpty("all groups are settled"));
 
     private bool IsSettled(PartitionId partition) => LatestOf(partition) is { Epoch: > 0 } latest
         && latest.Nodes.Order().SequenceEqual(OwnersOf(partition).Order())

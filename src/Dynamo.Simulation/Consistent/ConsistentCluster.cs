@@ -68,13 +68,12 @@ internal sealed class ConsistentCluster
     {
         if (_simulator.Poll(() => Groups.AreSettled)) return null;
 
-        // Only anti-entropy finds a corrupt row that no request reads, and its interval can exceed the liveness limit.
-        if (Groups.HasCorruptRows)
-        {
-            _simulator.Run((long)Environment.Settings.SyncEvery.TotalMicroseconds);
-            if (_simulator.Poll(() => Groups.AreSettled)) return null;
-        }
-
+        // Damage that no request meets is found by a routine comparison, up to two intervals after the previous one.
+        // In a large value, it is found only by the periodic verification, by default once a week.
+        var comparedBy = _simulator.Now + (2 * (long)Environment.Settings.SyncEvery.TotalMicroseconds);
+        if (Groups.HasCorruptRows) _simulator.VerifyStores();
+        while (Groups.HasCorruptRows && _simulator.Now <= comparedBy)
+            if (_simulator.Poll(() => !Groups.HasCorruptRows) && _simulator.Poll(() => Groups.AreSettled)) return null;
         return $"The groups have not moved to their owners after everything healed: {Groups.Describe()}.";
     }
 
