@@ -225,7 +225,8 @@ public sealed partial class EmbeddedCluster : IAsyncDisposable
         lock (_membersLock)
         {
             if (_members.TryGetValue(node, out var known)) return known;
-            var port = new EmbeddedNodePort(node, Founding, other => _members.GetValueOrDefault(other)?.Url ?? "", StartJoiningNode);
+            var port = new EmbeddedNodePort(
+                node, Founding, other => _members.GetValueOrDefault(other)?.Url ?? "", StartJoiningNode, Region.Name);
             var member = new EmbeddedMember(port, (wipe, initialChanges) => Boot(node, wipe, initialChanges), _options.Settings.RequestTimeout);
             _members = _members.Add(node, member);
             return member;

@@ -13,9 +13,10 @@ namespace Dynamo.Embedded;
 /// <param name="founding">The cluster's bootstrap configuration.</param>
 /// <param name="urlOf">Returns a node's HTTP URL; empty if it has none.</param>
 /// <param name="startJoiningNode">Starts a joining node. Returns an error message, or null on success.</param>
+/// <param name="region">The cluster's region, for the ARNs in its status.</param>
 internal sealed class EmbeddedNodePort(
-    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode)
-    : IInternalNodePort, IBackupPort
+    NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode,
+    string region) : IInternalNodePort, IBackupPort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -40,7 +41,7 @@ internal sealed class EmbeddedNodePort(
         set
         {
             if (_node is { } before) _lastRing = before.Ring;
-            if (value is not null) DynamoDb.TableSummaries.Attach(value.Telemetry, this);
+            if (value is not null) DynamoDb.TableSummaries.Attach(value.Telemetry, this, region);
             _node = value;
         }
     }

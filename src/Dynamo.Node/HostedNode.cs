@@ -141,7 +141,7 @@ public sealed class HostedNode : IAsyncDisposable
         var warmUp = new WarmUp(Actors, _backupJob, _config);
         var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay };
         _warmUp = Task.Run(() => warmUp.Run(_stopping.Token));
-        TableSummaries.Attach(Actors.Telemetry, port);
+        TableSummaries.Attach(Actors.Telemetry, port, _config.Region.Name);
         var options = new HttpOptions
         {
             Host = _config.HttpHost,
@@ -216,7 +216,7 @@ public sealed class HostedNode : IAsyncDisposable
             await _storage.Erase().ConfigureAwait(false);
             _storage.Engine.Enqueue(await Actors.StartsOver.ConfigureAwait(false), static _ => { });
             port.Node = Actors = await StartActors().ConfigureAwait(false);
-            TableSummaries.Attach(Actors.Telemetry, port);
+            TableSummaries.Attach(Actors.Telemetry, port, _config.Region.Name);
             ConnectActorsToHttp();
         }
 

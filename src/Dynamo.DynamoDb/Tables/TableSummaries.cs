@@ -7,9 +7,9 @@ namespace Dynamo.DynamoDb;
 internal static class TableSummaries
 {
     /// <summary>Makes a node's telemetry read its tables through a port.</summary>
-    public static void Attach(NodeTelemetry telemetry, INodePort node)
+    public static void Attach(NodeTelemetry telemetry, INodePort node, string region)
     {
-        var catalog = new Catalog(node, TimeProvider.System);
+        var catalog = new Catalog(node, TimeProvider.System) { Region = region };
         telemetry.Tables.Source = withHistories => Read(node, catalog, withHistories);
     }
 

@@ -41,6 +41,15 @@ public sealed class ReplicationTests : GlobalTableTest
     }
 
     [Fact]
+    public async Task The_status_has_the_ARN_of_its_own_region()
+    {
+        await West.CreateTable(name: "carts");
+        await using var http = await Http.DynamoHttp.StartAsync(WestCluster.Embedded.Nodes[0].Port, new() { Port = 0 });
+        var listed = await TestCluster.Http.GetStringAsync($"{http.Url}/admin/tables");
+        Assert.Contains((await West.Call("DescribeTable", "'TableName':'carts'")).Text("Table.TableArn"), listed);
+    }
+
+    [Fact]
     public async Task Shared_settings_replicate_and_local_ones_go_to_the_signed_region()
     {
         await AddReplica();
