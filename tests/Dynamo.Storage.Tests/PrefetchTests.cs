@@ -120,15 +120,25 @@ public sealed class PrefetchTests : IDisposable
         Assert.Equal(model.Counts(), reopened.Counts());
     }
 
-    // The letters are a put, a removal and a barrier.
+    // The characters are a put, a bulk write, a removal and a barrier.
     [Theory]
-    [InlineData("ppp", 3)]
-    [InlineData("ppp-rppp", 4)]
-    [InlineData("-rpppp", 2)]
-    [InlineData("prprprpr", 8)]
-    public void A_rare_change_that_cannot_be_logged_gets_its_own_cold_batch(string writes, int expected) =>
-        Assert.Equal(expected, RedoPolicy.ColdBatchSize(writes.Select(static StoreChange[] (kind) =>
-            kind == '-' ? [] : [kind == 'p' ? Put(KeyOf(1), Stored(1)) : Remove(KeyOf(1))])));
+    [InlineData("ppp", true, 3)]
+    [InlineData("ppp-rppp", true, 4)]
+    [InlineData("-rpppp", true, 2)]
+    [InlineData("prprprpr", true, 8)]
+    [InlineData("ppp-rppp", false, 8)]
+    [InlineData("bbrbb", false, 2)]
+    public void A_rare_change_that_cannot_be_logged_gets_its_own_batch(string writes, bool isCold, int expected)
+    {
+        var changes = writes.Select(static StoreChange[] (kind) => kind switch
+        {
+            'p' => [Put(KeyOf(1), Stored(1))],
+            'b' => [.. Enumerable.Range(0, 32).Select(static i => Put(KeyOf(i), Stored(1)))],
+            'r' => [Remove(KeyOf(1))],
+            _ => [],
+        });
+        Assert.Equal(expected, RedoPolicy.BatchSize(changes, RedoPolicy.RowsPerSync(isCold)));
+    }
 
     [Fact]
     public void A_store_is_cold_only_while_many_reads_are_slow()

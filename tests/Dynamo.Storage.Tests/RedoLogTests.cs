@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Dynamo.Core;
 using static Dynamo.Storage.Tests.Engines;
 using static Dynamo.Storage.Tests.Samples;
@@ -124,6 +125,60 @@ public sealed class RedoLogTests : IDisposable
         using var crashed = _folder.AfterCrashOf(engine);
         using var after = SqliteEngine.Open(crashed.Options);
         Assert.Equal(["logged", "latest"], Enumerable.Range(0, 2).Select(i => TextOf(after.Read(P0, KeyOf(i)))));
+    }
+
+    [Theory]
+    [InlineData(true, "r0 r1 r2 r3 m0 m1 m2 m3 barrier", 0)]
+    [InlineData(false, "r0 m0 r1 m1 r2 m2 r3 m3 barrier", 4)]
+    public void A_cold_store_logs_rows_ahead_of_deferrable_writes(bool isCold, string order, int rowsInDatabase)
+    {
+        using var engine = OpenPaused(out var resume, static () => { });
+        engine.ReadLatency.Override = isCold;
+        var completed = EnqueueRowsAndMarks(engine);
+        resume();
+
+        BlockUntil(() => completed.Count == 9, WaitTimeout);
+        Assert.Equal(order, string.Join(' ', completed.Select(static write => write.Name)));
+        Assert.All(completed, static write => Assert.True(write.Ok));
+        Assert.Equal(rowsInDatabase, FormatAndRows().Rows);
+        using var crashed = _folder.AfterCrashOf(engine);
+        using var after = SqliteEngine.Open(crashed.Options);
+        Assert.Equal(4, after.Counts().Records);
+        Assert.Equal(3, after.Cell("mark")!.Value.Span[0]);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 4)]
+    public void A_deferred_write_fails_with_its_own_batch_or_the_one_ahead(int failingBatch, int records)
+    {
+        var batches = 0;
+        using var engine = OpenPaused(out var resume, () => FailIf(++batches == failingBatch));
+        engine.ReadLatency.Override = true;
+        var completed = EnqueueRowsAndMarks(engine);
+        resume();
+
+        BlockUntil(() => completed.Count == 9, WaitTimeout);
+        Assert.All(completed, write => Assert.Equal(write.Name[0] == 'r' && records > 0, write.Ok));
+        Assert.Equal(records, engine.Counts().Records);
+        Assert.Null(engine.Cell("mark"));
+    }
+
+    [Fact]
+    public void A_record_that_skips_the_cache_still_replaces_a_cached_one()
+    {
+        using var engine = SqliteEngine.Open(Options with { RowCacheBytes = 1 << 20 });
+        var cell = new StoreChange.PutCell("other", new byte[1]);
+        foreach (var (key, others) in (IEnumerable<(Key, StoreChange[])>)[(KeyOf(0), []), (KeyOf(1), [cell])])
+        {
+            engine.Store(Put(key, Stored(1, "cached")));
+            Assert.True(((IPrefetchingStore)engine).IsInMemory(P0, key));
+
+            engine.Store([new StoreChange.PutRecord(P0, key, Stored(2, "bulk")) { SkipsCache = true }, .. others]);
+
+            Assert.False(((IPrefetchingStore)engine).IsInMemory(P0, key));
+            Assert.Equal("bulk", TextOf(engine.Read(P0, key)));
+        }
     }
 
     [Fact]
@@ -298,6 +353,41 @@ public sealed class RedoLogTests : IDisposable
         file.ReadExactly(bytes);
         file.Position = bytes.AsSpan().IndexOf(text);
         file.WriteByte((byte)'?');
+    }
+
+    private static ConcurrentQueue<(string Name, bool Ok)> EnqueueRowsAndMarks(SqliteEngine engine)
+    {
+        ConcurrentQueue<(string, bool)> completed = [];
+        for (var i = 0; i < 4; i++)
+        {
+            Enqueue($"r{i}", [Put(KeyOf(i), Stored(1))]);
+            Enqueue($"m{i}", new DeferrableWrite(new StoreChange.PutCell("mark", new[] { (byte)i })));
+        }
+
+        Enqueue("barrier", new DeferrableWrite());
+        return completed;
+
+        void Enqueue(string name, IReadOnlyList<StoreChange> changes) =>
+            engine.Enqueue(changes, result => completed.Enqueue((name, result.Ok)));
+    }
+
+    // The writer waits inside a first batch, so that the next writes queue up.
+    private SqliteEngine OpenPaused(out Action resume, Action beforeLaterBatch)
+    {
+        var (paused, resumed) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var engine = SqliteEngine.Open(Options with
+        {
+            RetryInterval = TimeSpan.FromDays(1),
+            BeforeTransaction = _ =>
+            {
+                if (paused.TrySetResult()) BlockUntil(() => resumed.Task.IsCompleted, WaitTimeout);
+                else beforeLaterBatch();
+            },
+        });
+        _ = engine.Start(new StoreChange.PutCell("first", new byte[1]));
+        BlockUntil(() => paused.Task.IsCompleted, WaitTimeout);
+        resume = resumed.SetResult;
+        return engine;
     }
 
     private (long Format, long Rows) FormatAndRows(TempFolder? folder = null)

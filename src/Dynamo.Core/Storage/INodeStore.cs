@@ -215,7 +215,11 @@ public abstract record StoreChange
     }
 
     /// <summary>Stores a record of a partition replica, replacing what was there.</summary>
-    public sealed record PutRecord(PartitionId Partition, Key Key, StoredRecord Stored) : StoreChange;
+    public sealed record PutRecord(PartitionId Partition, Key Key, StoredRecord Stored) : StoreChange
+    {
+        /// <summary>Whether no read is expected soon, so that the record should not displace cached ones.</summary>
+        internal bool SkipsCache { get; init; }
+    }
 
     /// <summary>Removes a record; nothing happens when there is none.</summary>
     public sealed record RemoveRecord(PartitionId Partition, Key Key) : StoreChange;

@@ -16,14 +16,15 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
     private readonly object _lock = new();
     private readonly Wakeup _wakeup = new();
     private readonly Queue<QueuedWrite> _writes = new();
+    private readonly List<QueuedWrite> _deferred = [];
     private readonly Queue<Action> _maintenance = new();
     private long _lastNumber, _queuedWrites, _queuedBytes;
     private bool _isWriterWaiting, _isClosed;
 
     public WriteFailures Failures { get; } = new(options.BarrierFailureWindow);
 
-    /// <summary>The source of whether <see cref="RedoPolicy.ColdBatchSize"/> applies.</summary>
-    public required Func<bool> SplitsBatches { get; init; }
+    /// <summary>The source of <see cref="TransactionRunner.RowsPerSync"/>.</summary>
+    public required Func<int?> RowsPerSync { get; init; }
 
     /// <inheritdoc cref="INodeStore.Buffer"/>
     public StoreBuffer Buffer => buffer.State;
@@ -82,10 +83,9 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
         {
             lock (_lock)
             {
-                var maxWrites = _writes.Count > 1 && SplitsBatches()
-                    ? RedoPolicy.ColdBatchSize(_writes.Take(options.MaxBatch).Select(static write => write.Changes))
-                    : options.MaxBatch;
-                Dequeue(batch, maxWrites, MaxBatchBytes);
+                if (_deferred.Count > 0) TakeDeferred(batch);
+                else if (_writes.Count > 1 && RowsPerSync() is { } rows) DequeueForLog(batch, rows);
+                else Dequeue(batch, options.MaxBatch, MaxBatchBytes);
                 if (batch.Count > 0 || _maintenance.Count > 0) return true;
                 if (_isClosed) return false;
                 _isWriterWaiting = true;
@@ -110,6 +110,7 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
         {
             if (error is not null)
             {
+                TakeDeferred(batch);
                 Dequeue(batch, int.MaxValue, long.MaxValue);
                 last = _lastNumber;
                 foreach (var write in batch) overlay.Recount(write.Changes, last);
@@ -160,6 +161,22 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
         return new QueuedWrite(_lastNumber, changes, bytes, done, null, Failures.Count);
     }
 
+    // Rows that are written through take longer, so the next batch is larger and even less likely to be logged.
+    private void DequeueForLog(List<QueuedWrite> batch, int rowsPerSync)
+    {
+        var queued = _writes.Take(options.MaxBatch).Select(static write => write.Changes);
+        Dequeue(batch, RedoPolicy.BatchSize(queued, rowsPerSync), MaxBatchBytes);
+        if (!RedoPolicy.ShouldDefer(batch, rowsPerSync)) return;
+        _deferred.AddRange(batch.Where(static write => write.IsDeferrable));
+        batch.RemoveAll(static write => write.IsDeferrable);
+    }
+
+    private void TakeDeferred(List<QueuedWrite> batch)
+    {
+        batch.AddRange(_deferred);
+        _deferred.Clear();
+    }
+
     private void Dequeue(List<QueuedWrite> batch, int maxWrites, long maxBytes)
     {
         var bytes = 0L;
@@ -178,6 +195,8 @@ internal sealed class CommitQueue(SqliteOptions options, Overlay overlay, WriteB
 internal readonly record struct QueuedWrite(
     long Number, IReadOnlyList<StoreChange> Changes, long Bytes, Action<WriteResult> Done, string? Rejection, long Failures)
 {
+    public bool IsDeferrable => Changes is DeferrableWrite;
+
     /// <summary>Returns the total size in bytes of the values in the changes.</summary>
     public static long SizeOf(IReadOnlyList<StoreChange> changes)
     {

@@ -78,8 +78,8 @@ internal sealed class TransactionRunner : IDisposable
 
     public RecentCommits RecentCommits { get; } = new();
 
-    /// <summary>Whether the redo log currently saves a batch from reading cold pages.</summary>
-    public bool LogsColdRows => _log is { IsCold: true, HasRoom: true } && MayLog;
+    /// <summary>The number of logged rows that justify one more sync, or null while no batch is logged.</summary>
+    public int? RowsPerSync => _log.HasRoom && MayLog ? RedoPolicy.RowsPerSync(_log.IsCold) : null;
 
     // While the database fails, commits go to it directly: they must not be acknowledged and pile up in the log.
     private bool MayLog => _error is null && _flushError is null && Now >= _bypassLogUntil
@@ -129,7 +129,7 @@ internal sealed class TransactionRunner : IDisposable
     }
 
     /// <summary>Probes a failing disk and takes a flush step, if they are due.</summary>
-    /// <param name="batchSize">The number of writes in the batch that was just committed, or 0.</param>
+    /// <param name="batchSize">The number of changes in the batch that was just committed, or 0.</param>
     public void RunBackgroundWork(int batchSize)
     {
         if (_error is not null && Now >= _probeAt)

@@ -26,7 +26,7 @@ internal sealed class Writer : IDisposable
         (_overlay, Transactions) = (overlay, transactions);
         Queue = new CommitQueue(options, overlay, new WriteBuffer(options.Buffer, transactions))
         {
-            SplitsBatches = () => transactions.LogsColdRows,
+            RowsPerSync = () => transactions.RowsPerSync,
         };
         _thread = new Thread(Run) { IsBackground = true, Name = "dynamo-store-writer" };
         _thread.Start();
@@ -104,7 +104,7 @@ internal sealed class Writer : IDisposable
             var maintenance = Queue.TakeMaintenance();
             if (_batch.Count > 0) WriteBatch();
             maintenance?.Invoke();
-            Transactions.RunBackgroundWork(_batch.Count);
+            Transactions.RunBackgroundWork(_batch.Sum(static write => Math.Max(1, write.Changes.Count)));
         }
 
         Transactions.Finish();

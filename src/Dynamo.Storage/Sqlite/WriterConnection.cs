@@ -127,7 +127,7 @@ internal sealed class WriterConnection : Connection
         switch (change)
         {
             case StoreChange.PutRecord put:
-                PutRecord(new RecordRow(put.Partition, put.Key), put.Stored);
+                PutRecord(new RecordRow(put.Partition, put.Key), put.Stored, put.SkipsCache);
                 break;
             case StoreChange.RemoveRecord remove:
                 RemoveRecord(new RecordRow(remove.Partition, remove.Key));
@@ -242,11 +242,11 @@ internal sealed class WriterConnection : Connection
 
     private static byte[] VersionMetadataOf(Record record) => RecordCodec.ToBytes(RecordCodec.OutlineOf(record));
 
-    private void PutRecord(RecordRow id, StoredRecord stored)
+    private void PutRecord(RecordRow id, StoredRecord stored, bool skipsCache = false)
     {
         var previous = FindPrevious(id, out var visible);
         var row = Replace(id, previous, stored);
-        _changed.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
+        _changed.Add((id, !skipsCache && row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         _counts.Replace(id, visible, row.Size);
     }
 

@@ -27,7 +27,8 @@ internal static class BulkAcceptor
             if (old.Accepted == ballot) continue;
             var row = vote.IsAccept ? ConsistentRow.Accept(ballot, record) : old with { Promised = ballot };
             if (vote.IsAccept) node.ReportToWatchers(key);
-            changes.Add(group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept));
+            var put = group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept);
+            changes.Add(vote.IsAccept ? put with { SkipsCache = true } : put);
             if (group.IsServing) group.Reaper.Track(key, row);
         }
 

@@ -13,7 +13,7 @@ internal sealed class GroupRows(ConsensusNode node, ConsensusGroup group)
     /// <param name="key">The key.</param>
     /// <param name="row">The row.</param>
     /// <param name="mayChangeVersion">False only if the stored row has the same version, which keeps its age.</param>
-    public StoreChange Put(Key key, ConsistentRow row, bool mayChangeVersion = true)
+    public StoreChange.PutRecord Put(Key key, ConsistentRow row, bool mayChangeVersion = true)
     {
         if (mayChangeVersion) node.Ages.OnStored(key, row.Record);
         node.Stalled.Track(group, key, row.Record);

@@ -160,7 +160,8 @@ internal sealed class MarkExchange(RollbackGuard guard, NodeId peer, PeerMarks s
     private void Save(PeerMarks marks, Action<bool>? onWritten = null)
     {
         _marks = marks;
-        guard.Write([new StoreChange.PutCell(PeerMarks.MetadataName(peer), marks.Encode())], onWritten);
+        var put = new StoreChange.PutCell(PeerMarks.MetadataName(peer), marks.Encode());
+        guard.Write(new DeferrableWrite(put), onWritten);
     }
 
     // Each message needs a step of its own, because a step cannot read its own writes.

@@ -144,7 +144,8 @@ internal sealed class RollbackGuard
 
     public RequestId NewRequest() => new(++_lastId);
 
-    public void Write(IReadOnlyList<StoreChange> changes, Action<bool>? onWritten)
+    // A vote never depends on a mark, so the store may commit later votes first.
+    public void Write(DeferrableWrite changes, Action<bool>? onWritten)
     {
         var id = new WriteId(++_lastId | WriteBit);
         _writes.Add(id, onWritten);
@@ -159,7 +160,7 @@ internal sealed class RollbackGuard
             or GroupSurvey or VoterProbe or VoterProbeReply);
 
     // The barrier ensures that the marks which are read are durable, even if a previous guard has just written some.
-    private void AwaitEarlierWrites() => Write([], isDurable =>
+    private void AwaitEarlierWrites() => Write(new DeferrableWrite(), isDurable =>
     {
         Enter(isDurable ? Phase.Checking : Phase.Loading, isDurable ? WaitForFirstPeer : RetryDelay);
         OnView();

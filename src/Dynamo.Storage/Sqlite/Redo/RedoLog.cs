@@ -366,7 +366,7 @@ internal sealed class RedoLog : IDisposable
             if (sizes is null || !sizes.TryGetValue(id, out var size)) size = SizeInMemory(id) ?? connection.SizeOf(id);
             _counts.Replace(id, size, row.Size);
             _appended.Add((id, row, _frame.Add(id, row), terms));
-            _cached.Add((id, row.Body.Length <= _cache.MaxBodyBytes ? row : null));
+            _cached.Add((id, !put.SkipsCache && row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         }
 
         connection.Commit();

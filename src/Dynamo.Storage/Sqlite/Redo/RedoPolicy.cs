@@ -15,8 +15,8 @@ internal static class RedoPolicy
     /// <summary>The size of the largest logged value.</summary>
     public const int MaxBodyBytes = 1 << 20;
 
-    // The number of cold rows whose reads take as long as one more sync.
-    private const int ColdRowsPerSync = 2;
+    /// <summary>Returns the number of rows that take as long to write through as one more sync.</summary>
+    public static int RowsPerSync(bool isCold) => isCold ? 1 : 64;
 
     public static bool ShouldLog(List<StoreChange> changes)
     {
@@ -30,26 +30,34 @@ internal static class RedoPolicy
         return saved >= 0;
     }
 
-    /// <summary>Returns how many of the queued writes the next batch of a cold store should take.</summary>
+    /// <summary>Returns how many of the queued writes the next batch should take.</summary>
     /// <remarks>
-    /// One change that cannot be logged takes its whole batch to the database, where each row costs several reads. If
+    /// One change that cannot be logged takes its whole batch to the database, where each row costs several pages. If
     /// such changes are rare, it is cheaper to give them batches of their own.
     /// </remarks>
-    public static int ColdBatchSize(IEnumerable<IReadOnlyList<StoreChange>> writes)
+    public static int BatchSize(IEnumerable<IReadOnlyList<StoreChange>> writes, int rowsPerSync)
     {
         var (count, firstRun, extraBatches, loggedRows) = (0, 0, 0, 0);
         bool? wasLogged = null;
         foreach (var changes in writes)
         {
-            var isLogged = changes.Count == 0 ? wasLogged : changes.All(CanLog);
+            var isLogged = changes is [] or DeferrableWrite ? wasLogged : changes.All(CanLog);
             if (wasLogged is not null && isLogged != wasLogged) extraBatches++;
-            if (isLogged == true) loggedRows += changes.Count;
+            if (isLogged == true && changes is not DeferrableWrite) loggedRows += changes.Count;
             if (extraBatches == 0) firstRun++;
             count++;
             wasLogged = isLogged;
         }
 
-        return loggedRows >= extraBatches * ColdRowsPerSync ? firstRun : count;
+        return loggedRows >= extraBatches * rowsPerSync ? firstRun : count;
+    }
+
+    /// <summary>Returns whether a batch's deferrable writes should wait, so that the others can be logged.</summary>
+    public static bool ShouldDefer(List<QueuedWrite> batch, int rowsPerSync)
+    {
+        if (!batch.Exists(static write => write.IsDeferrable)) return false;
+        var others = batch.Where(static write => !write.IsDeferrable).SelectMany(static w => w.Changes).ToList();
+        return others.Count >= rowsPerSync && ShouldLog(others);
     }
 
     // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are
