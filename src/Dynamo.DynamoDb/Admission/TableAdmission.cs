@@ -25,7 +25,8 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
     private bool _isTicking;
     private (long Second, int Count) _rejections;
 
-    public Headroom Headroom { get; } = new(time, settings.QueueTarget);
+    // A write queues in both of its phases.
+    public Headroom Headroom { get; } = new(time, 2 * settings.QueueTarget);
 
     private TimeSpan Now => time.GetElapsedTime(_startedAt);
 

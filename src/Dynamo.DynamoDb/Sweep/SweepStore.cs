@@ -9,10 +9,10 @@ internal sealed class SweepStore(INodePort node)
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private const string Bucket = "sweep", States = "state";
-    private const int ParallelWrites = 16;
+    private const int ParallelWrites = 16, MaxChanges = 24;
 
-    // The limit for all tasks together, which leaves half of the coordinator's lowest admission limit to clients.
-    private TaskSlots Changes => LazyInitializer.EnsureInitialized(ref field, static () => new(2 * ParallelWrites));
+    // The limit for all tasks together. Clients queue behind these changes, and more of them would gain little speed.
+    private TaskSlots Changes => LazyInitializer.EnsureInitialized(ref field, static () => new(MaxChanges));
 
     public INodePort Node => node;
 
