@@ -98,6 +98,19 @@ public sealed class PrefetchTests : IDisposable
     }
 
     [Fact]
+    public void A_cold_store_reports_its_counts_without_reading_the_disk()
+    {
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(1), Stored(1)), Put(KeyOf(2), Stored(1)));
+        var diskReads = 0;
+        engine.ReadLatency.Override = true;
+        engine.ReadLatency.OnRead = () => diskReads++;
+
+        Assert.Equal(new StoreCounts(2, 0, 1), engine.Counts());
+        Assert.Equal(0, diskReads);
+    }
+
+    [Fact]
     public void A_cold_store_keeps_its_rows_and_counts_through_flushes_and_a_restart()
     {
         using var model = new MemoryEngine();

@@ -88,9 +88,11 @@ public sealed partial class SqliteEngine
         foreach (var row in rows) _discardStamps.Set(row.Partition, NextHintStamp());
     }
 
-    // Status and metrics matter most when the store is damaged, so they fall back on the estimate.
+    // Status and metrics matter most when the store is damaged, so they fall back on the estimate. So does a cold
+    // store, because the exact count reads a page of every partition.
     private int CountPartitions()
     {
+        if (ReadLatency.IsCold) return _totals.Sizes.All().Count;
         try
         {
             return Partitions().Count;
