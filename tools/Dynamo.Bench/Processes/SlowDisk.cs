@@ -16,6 +16,7 @@ internal sealed class SlowDisk
         #include <stdlib.h>
         #include <string.h>
         #include <sys/mman.h>
+        #include <sys/syscall.h>
         #include <time.h>
         #include <unistd.h>
 
@@ -50,8 +51,20 @@ internal sealed class SlowDisk
             usleep(done - now);
         }
 
+        /* As on a real disk, adjacent writes of up to 256 KiB between two syncs are one operation. */
+        static __thread struct { int file; off64_t start, end; } run;
+
+        int fsync(int file) { run.end = -1; return syscall(SYS_fsync, file); }
+
+        int fdatasync(int file) { run.end = -1; return syscall(SYS_fdatasync, file); }
+
         ssize_t pwrite64(int file, const void *from, size_t count, off64_t offset) {
-            take_turn(file);
+            if (file != run.file || offset != run.end || offset - run.start >= 256 << 10) {
+                take_turn(file);
+                run.file = file;
+                run.start = offset;
+            }
+            run.end = offset + count;
             return next_write(file, from, count, offset);
         }
 
@@ -97,7 +110,7 @@ internal sealed class SlowDisk
 
     public void SetReadDelay(TimeSpan delay) => Configure(delay, interval: TimeSpan.Zero);
 
-    /// <summary>Limits each process to a number of reads and writes per second, whatever their size.</summary>
+    /// <summary>Limits each process to a number of reads and writes per second.</summary>
     public void SetRate(int perSecond) => Configure(TimeSpan.Zero, TimeSpan.FromSeconds(1) / perSecond);
 
     private void Configure(TimeSpan readDelay, TimeSpan interval)

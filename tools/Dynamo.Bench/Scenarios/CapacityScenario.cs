@@ -10,12 +10,13 @@ namespace Dynamo.Bench.Scenarios;
 
 /// <summary>Measures how a table's throughput grows with the number of nodes, when their disks limit it.</summary>
 /// <remarks>
-/// The processes share the machine's cores, so each gets a disk that is slow enough to be the bottleneck. The data and
-/// the clients grow with the cluster, because a larger cluster would otherwise profit from its caches too.
+/// The processes share the machine's cores, so each gets a disk that is slow enough to be the bottleneck, and items
+/// of several pages keep the rate of requests within what the cores can serve. The data and the clients grow with the
+/// cluster, because a larger cluster would otherwise profit from its caches too.
 /// </remarks>
 internal static class CapacityScenario
 {
-    private const int DiskRate = 400, ItemsPerNode = 1_000, InFlightPerNode = 8, PutPercent = 10;
+    private const int DiskRate = 160, ItemBytes = 8_000, ItemsPerNode = 500, InFlightPerNode = 4, PutPercent = 10;
 
     private static readonly int[] Sizes = [3, 12];
     private static readonly string[] Settings =
@@ -26,8 +27,8 @@ internal static class CapacityScenario
         {
             SkipReason = SlowDisk.SkipReason,
 
-            // The warm-up only reads, and a store flushes its redo log after ten seconds without writes.
-            Schedule = new(Rounds: 1, Turns: 1, Seconds: 12, WarmUp: 14),
+            // The clusters idle until they have flushed their redo logs and counted the new table twice.
+            Schedule = new(Rounds: 1, Turns: 1, Seconds: 40, WarmUp: 125),
         };
 
     public static Comparison Comparison => new(NameOf(12), NameOf(3), Sample.OpsPerSecond, Goal.AtLeast(3.2));
@@ -38,14 +39,18 @@ internal static class CapacityScenario
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         var own = env with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. Settings] };
-        List<double> rates = [];
-        foreach (var size in Sizes)
+        await using var large = await Cluster.Start(own, Sizes[1], cancel);
+        List<Sample> samples = [];
+        await using (var small = await Cluster.Start(own, Sizes[0], cancel))
         {
-            var sample = await Measure(own.Within($"capacity-{size}"), size, cancel);
-            rates.Add(Math.Round(sample.Figures[Sample.OpsPerSecond]));
-            yield return sample;
+            await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
+            samples.Add(await small.Measure(env.Seconds, cancel));
         }
 
+        samples.Add(await large.Measure(env.Seconds, cancel));
+        foreach (var sample in samples) yield return sample;
+
+        var rates = samples.ConvertAll(static sample => Math.Round(sample.Figures[Sample.OpsPerSecond]));
         var chart = new BarChart(
             $"Node processes on one host, each disk limited to {DiskRate} operations/s", "requests/s",
             ["measured", "in proportion to 3 nodes"],
@@ -53,28 +58,48 @@ internal static class CapacityScenario
         await File.WriteAllTextAsync(Path.Combine(env.Logs, "capacity.svg"), PaperFiles.Draw(chart), cancel);
     }
 
-    private static async Task<Sample> Measure(BenchEnvironment env, int size, CancellationToken cancel)
+    private sealed class Cluster(NodeFleet fleet, SlowDisk disk, int size) : IAsyncDisposable
     {
-        // Twelve processes would otherwise spend the cores on recompiling their code, and on spinning.
-        var disk = await SlowDisk.Create(env, cancel);
-        string[] launcher =
-            [.. disk.Launcher, "DOTNET_TieredCompilation=0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0"];
-        await using var fleet = await NodeFleet.Start(env, size, env.Engine, cancel, launcher: launcher);
-        var nodes = Enumerable.Range(0, size).Select(node => new Uri(fleet.DynamoDbUrlOf(node))).ToArray();
-        var table = new TableWorkload(hasStream: false);
-        await using var setup = new BalancedLoad(table, nodes, size * ItemsPerNode);
-        await table.Create(setup, nodes[0], cancel);
-        await setup.Fill(size, cancel);
+        private static readonly TableWorkload Table = new(hasStream: false) { ValueBytes = ItemBytes };
 
-        using var load = new ColdLoad(table, nodes, size * ItemsPerNode, cancel);
-        await load.Closed("", env.WarmUp, size, load.Get);
-        disk.SetRate(DiskRate);
-        await load.Closed("", Math.Max(1, env.Seconds / 2), size * InFlightPerNode, Request);
-        var before = fleet.Processor;
-        var sample = await load.Closed(NameOf(size), env.Seconds, size * InFlightPerNode, Request);
-        fleet.CheckAlive();
-        return sample.With((Sample.Processors, (fleet.Processor - before).TotalSeconds / env.Seconds));
+        private Uri[] Nodes => [.. Enumerable.Range(0, size).Select(node => new Uri(fleet.DynamoDbUrlOf(node)))];
 
-        Task Request() => Random.Shared.Next(100) < PutPercent ? load.Put() : load.Get();
+        public static async Task<Cluster> Start(BenchEnvironment env, int size, CancellationToken cancel)
+        {
+            // Twelve processes would otherwise spend the cores on recompiling their code, and on spinning.
+            env = env.Within($"capacity-{size}");
+            var disk = await SlowDisk.Create(env, cancel);
+            string[] launcher =
+                [.. disk.Launcher, "DOTNET_TieredCompilation=0", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0"];
+            var fleet = await NodeFleet.Start(env, size, env.Engine, cancel, launcher: launcher);
+            var cluster = new Cluster(fleet, disk, size);
+            try
+            {
+                await using var setup = new BalancedLoad(Table, cluster.Nodes, size * ItemsPerNode);
+                await Table.Create(setup, cluster.Nodes[0], cancel);
+                await setup.Fill(size, cancel);
+                return cluster;
+            }
+            catch
+            {
+                await cluster.DisposeAsync();
+                throw;
+            }
+        }
+
+        public async Task<Sample> Measure(int seconds, CancellationToken cancel)
+        {
+            using var load = new ColdLoad(Table, Nodes, size * ItemsPerNode, cancel);
+            disk.SetRate(DiskRate);
+            await load.Closed("", Math.Max(1, seconds / 2), size * InFlightPerNode, Request);
+            var before = fleet.Processor;
+            var sample = await load.Closed(NameOf(size), seconds, size * InFlightPerNode, Request);
+            fleet.CheckAlive();
+            return sample.With((Sample.Processors, (fleet.Processor - before).TotalSeconds / seconds));
+
+            Task Request() => Random.Shared.Next(100) < PutPercent ? load.Put() : load.Get();
+        }
+
+        public ValueTask DisposeAsync() => fleet.DisposeAsync();
     }
 }

@@ -16,17 +16,21 @@ internal sealed class ColdLoad(HttpWorkload workload, Uri[] nodes, int items, Ca
 
     public Task Put() => Send(workload.Put(AnyNode, Random.Shared.Next(items)));
 
-    /// <summary>Keeps a number of requests in flight.</summary>
+    /// <summary>Keeps a number of requests in flight. The rate counts those that succeed in time.</summary>
     public async Task<Sample> Closed(string name, int seconds, int inFlight, Func<Task> request)
     {
-        var (record, clock) = (new EventRecord(), Stopwatch.StartNew());
+        var (record, clock, succeeded) = (new EventRecord(), Stopwatch.StartNew(), 0);
         await Task.WhenAll(Enumerable.Range(0, inFlight).Select(async _ =>
         {
-            while (clock.Elapsed.TotalSeconds < seconds) await Record(record, Stopwatch.GetTimestamp(), request);
+            while (clock.Elapsed.TotalSeconds < seconds) await Record(record, Stopwatch.GetTimestamp(), Count);
         }));
-        var elapsed = clock.Elapsed.TotalSeconds;
-        var sample = record.ToSample(name);
-        return sample.With((Sample.OpsPerSecond, (sample.Figures["requests"] - sample.Figures["failed"]) / elapsed));
+        return record.ToSample(name).With((Sample.OpsPerSecond, (double)succeeded / seconds));
+
+        async Task Count()
+        {
+            await request();
+            if (clock.Elapsed.TotalSeconds < seconds) Interlocked.Increment(ref succeeded);
+        }
     }
 
     /// <summary>Sends requests at a fixed rate, and measures each from the time at which it was due.</summary>

@@ -41,6 +41,13 @@ internal static class TasksScenario
         for (var (i, began) = (0, Stopwatch.GetTimestamp()); Elapsed(began) < env.WarmUp / 3.0; i++)
             await RestoreTo("small", $"warm-up-{i}", before);
 
+        // These come first, because the sweep's passes over the large tables would count towards their CPU time.
+        while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
+        yield return await Measure(Latest, () => RestoreTo("small", "latest", "'UseLatestRestorableTime':true"));
+        while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
+        yield return await Measure(Undo, () => RestoreTo("small", "earlier", before));
+        await calls.CheckCount("'TableName':'earlier'", items / 40);
+
         yield return await Measure(Loading, () => large.Fill(env.Nodes, cancel));
         var loaded = await EnableRecovery("large");
         while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
@@ -51,12 +58,6 @@ internal static class TasksScenario
         yield return await MeasureUnderLoad(Busy, () => RestoreTo("large", "busy", loaded));
         await other.Stop();
         await calls.CheckCount("'TableName':'large','IndexName':'by-key'", items);
-
-        // The sweep's passes over the large tables would count towards the CPU time.
-        while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
-        yield return await Measure(Latest, () => RestoreTo("small", "latest", "'UseLatestRestorableTime':true"));
-        yield return await Measure(Undo, () => RestoreTo("small", "earlier", before));
-        await calls.CheckCount("'TableName':'earlier'", items / 40);
 
         async Task<BalancedLoad> Create(string name, int count)
         {

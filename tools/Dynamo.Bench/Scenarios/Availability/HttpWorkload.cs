@@ -3,13 +3,16 @@ using System.Text;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
-/// <summary>The HTTP requests that read and write numbered items of 1 KB in one kind of store.</summary>
+/// <summary>The HTTP requests that read and write numbered items in one kind of store.</summary>
 internal abstract class HttpWorkload
 {
-    private const int ValueBytes = 1000;
+    private const int DefaultValueBytes = 1000;
     private static readonly string Letters = Random.Shared.GetString("abcdefghijklmnopqrstuvwxyz", 1 << 16);
 
     public abstract string HealthPath { get; }
+
+    /// <summary>The size of an item's payload, which is at least the default of 1 KB.</summary>
+    public int ValueBytes { get; init; } = DefaultValueBytes;
 
     /// <summary>The number of items in each request of the preload, and the number of requests in flight.</summary>
     public virtual (int Items, int InFlight) Batches => (1, 64);
@@ -21,12 +24,12 @@ internal abstract class HttpWorkload
     public virtual HttpRequestMessage PutBatch(Uri node, int[] items) => Put(node, items.Single());
 
     /// <summary>Returns whether a successful response to a get is large enough to contain the item.</summary>
-    public static bool HasItem(byte[] response) => response.Length >= ValueBytes;
+    public static bool HasItem(byte[] response) => response.Length >= DefaultValueBytes;
 
     /// <summary>Returns whether a successful response to a batch reports items that were not written.</summary>
     public virtual bool IsPartial(byte[] response) => false;
 
-    protected static string Value() => Letters.Substring(Random.Shared.Next(Letters.Length - ValueBytes), ValueBytes);
+    protected string Value() => Letters.Substring(Random.Shared.Next(Letters.Length - ValueBytes), ValueBytes);
 
     protected static HttpRequestMessage Request(HttpMethod method, Uri address, string contentType, string body)
     {
@@ -170,11 +173,11 @@ internal sealed class EtcdWorkload : HttpWorkload
 
     public override HttpRequestMessage PutBatch(Uri node, int[] items)
     {
-        var puts = string.Join(',', items.Select(static item => $$"""{"requestPut":{{Pair(item)}} }"""));
+        var puts = string.Join(',', items.Select(item => $$"""{"requestPut":{{Pair(item)}} }"""));
         return Call(node, "txn", $$"""{"success":[{{puts}}]}""");
     }
 
-    private static string Pair(int item) => $$"""{"key":"{{Base64($"k{item}")}}","value":"{{Base64(Value())}}"}""";
+    private string Pair(int item) => $$"""{"key":"{{Base64($"k{item}")}}","value":"{{Base64(Value())}}"}""";
 
     private static string Base64(string text) => Convert.ToBase64String(Encoding.ASCII.GetBytes(text));
 
