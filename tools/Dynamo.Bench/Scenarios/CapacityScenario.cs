@@ -16,7 +16,7 @@ namespace Dynamo.Bench.Scenarios;
 /// </remarks>
 internal static class CapacityScenario
 {
-    private const int DiskRate = 160, ItemBytes = 8_000, ItemsPerNode = 500, InFlightPerNode = 4, PutPercent = 10;
+    private const int DiskRate = 120, ItemBytes = 8_000, ItemsPerNode = 500, InFlightPerNode = 4, PutPercent = 10;
 
     private static readonly int[] Sizes = [3, 12];
     private static readonly string[] Settings =
@@ -27,7 +27,7 @@ internal static class CapacityScenario
         {
             SkipReason = SlowDisk.SkipReason,
 
-            // The clusters idle until they have flushed their redo logs and counted the new table twice.
+            // The clusters idle until they have flushed their redo logs.
             Schedule = new(Rounds: 1, Turns: 1, Seconds: 40, WarmUp: 125),
         };
 
@@ -78,6 +78,7 @@ internal static class CapacityScenario
                 await using var setup = new BalancedLoad(Table, cluster.Nodes, size * ItemsPerNode);
                 await Table.Create(setup, cluster.Nodes[0], cancel);
                 await setup.Fill(size, cancel);
+                disk.SetReadDelay(TimeSpan.FromMilliseconds(1));
                 return cluster;
             }
             catch
@@ -89,6 +90,14 @@ internal static class CapacityScenario
 
         public async Task<Sample> Measure(int seconds, CancellationToken cancel)
         {
+            // The sweep scans a new table once, and then rests for 200 times as long, which outlasts the measurement.
+            using var calls = new TableCalls(fleet, cancel);
+            while ((await calls.Call("DescribeTable", $"'TableName':'{Table.Name}'"))
+                .GetProperty("Table").GetProperty("ItemCount").GetInt32() < size * ItemsPerNode)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), cancel);
+            }
+
             using var load = new ColdLoad(Table, Nodes, size * ItemsPerNode, cancel);
             disk.SetRate(DiskRate);
             await load.Closed("", Math.Max(1, seconds / 2), size * InFlightPerNode, Request);
