@@ -90,10 +90,10 @@ internal static class CapacityScenario
 
         public async Task<Sample> Measure(int seconds, CancellationToken cancel)
         {
-            // The sweep scans a new table once, and then rests for 200 times as long, which outlasts the measurement.
+            // After a pass, the sweep rests for 200 times as long. Its count is partial if it ran during the load.
             using var calls = new TableCalls(fleet, cancel);
             while ((await calls.Call("DescribeTable", $"'TableName':'{Table.Name}'"))
-                .GetProperty("Table").GetProperty("ItemCount").GetInt32() < size * ItemsPerNode)
+                .GetProperty("Table").GetProperty("ItemCount").GetInt32() == 0)
             {
                 await Task.Delay(TimeSpan.FromSeconds(1), cancel);
             }
