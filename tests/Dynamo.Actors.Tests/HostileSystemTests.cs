@@ -72,8 +72,7 @@ public sealed class HostileSystemTests : IAsyncLifetime
 
         await WaitForDelivery();
         // A message that cannot be deserialized closes the association, so each attempt uses a new sender.
-        var logLines = new ConcurrentQueue<string>();
-        Node.EventStream.Subscribe(Node.ActorOf(Props.Create(() => new Listener(logLines))), typeof(LogEvent));
+        var logLines = ListenToLog();
         foreach (var message in (ISystemMessage[])[new Suspend(), new Recreate(new InvalidOperationException("restart")), new Terminate()])
             foreach (var victim in victims)
             {
@@ -96,9 +95,13 @@ public sealed class HostileSystemTests : IAsyncLifetime
     [Fact]
     public async Task Cannot_start_an_actor_on_a_node()
     {
-        var address = Akka.Actor.Address.Parse(Address);
+        var (address, logLines) = (Akka.Actor.Address.Parse(Address), ListenToLog());
         _attacker.ActorOf(Props.Create<Intruder>().WithDeploy(new Deploy(new RemoteScope(address))), "intruder");
-        await WaitForDelivery();
+
+        // The deployment's watch closes the association, which can lose any message that follows it.
+        await Eventually(
+            "the deployment is rejected",
+            () => logLines.Any(static line => line.Contains("serializer with id [3]", StringComparison.Ordinal)));
         Assert.Equal(0, Intruder.Instances);
         await AssertNodeServes();
     }
@@ -130,6 +133,13 @@ public sealed class HostileSystemTests : IAsyncLifetime
     {
         var gateway = _attacker.ActorSelection(Address + ClientProtocol.GatewayPath);
         Assert.Equal("client", (await gateway.ResolveOne(WaitTimeout)).Path.Name);
+    }
+
+    private ConcurrentQueue<string> ListenToLog()
+    {
+        var lines = new ConcurrentQueue<string>();
+        Node.EventStream.Subscribe(Node.ActorOf(Props.Create(() => new Listener(lines))), typeof(LogEvent));
+        return lines;
     }
 
     private sealed class Listener(ConcurrentQueue<string> lines) : UntypedActor
