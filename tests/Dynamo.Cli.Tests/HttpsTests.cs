@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -57,6 +58,25 @@ public sealed class HttpsTests : IDisposable
         using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), connectTimeout: TimeSpan.FromMilliseconds(50));
         var failure = await Assert.ThrowsAsync<CommandFailure>(() => node.Json("/admin/node", CancellationToken.None));
         Assert.StartsWith($"Could not connect to https://{busy.LocalEndpoint} within 0.1 seconds", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_TLS_handshake_may_take_longer_than_the_TCP_connection()
+    {
+        Assert.Equal(0, (await Run("certificates", "create", "--folder", _folder.Path)).Code);
+        using var certificate = X509CertificateLoader.LoadPkcs12FromFile(_folder.File("node.pfx"), null);
+        using var busy = new TcpListener(IPAddress.Loopback, 0);
+        busy.Start();
+        using var node = new NodeClient(new Uri($"https://{busy.LocalEndpoint}"), new(SkipVerification: true));
+        var ping = node.Ping(CancellationToken.None);
+
+        using var accepted = await busy.AcceptTcpClientAsync();
+        await Task.Delay(TimeSpan.FromSeconds(6));
+        Assert.False(ping.IsCompleted);
+        await using var tls = new SslStream(accepted.GetStream());
+        await tls.AuthenticateAsServerAsync(certificate);
+        await tls.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"u8.ToArray());
+        Assert.True(await ping);
     }
 
     [Fact]

@@ -21,18 +21,12 @@ internal sealed class RiakClient : IDisposable
     public RiakClient(NodeClient node, NodeAccess access)
     {
         _node = node;
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = TimeSpan.FromSeconds(5),
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            SslOptions = access.Tls(),
+        var handler = HttpConnections.CreateHandler(access, usesProxy: false);
+        handler.UseCookies = false;
 #pragma warning disable CA2262 // 4 MiB is intended: Riak returns all metadata, links and index terms as headers.
-            MaxResponseHeadersLength = 4096,
+        handler.MaxResponseHeadersLength = 4096;
 #pragma warning restore CA2262
-            ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1,
-        };
+        handler.ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
         _http = new HttpClient(handler) { Timeout = Timeout, MaxResponseContentBufferSize = RecordCodec.MaxBodyBytes };
         _http.DefaultRequestHeaders.Authorization = access.Authorization();
         _http.DefaultRequestHeaders.TryAddWithoutValidation("Accept", "multipart/mixed, */*;q=0.5");

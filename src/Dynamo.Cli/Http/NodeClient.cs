@@ -23,8 +23,6 @@ internal sealed class NodeClient : IDisposable
     /// <summary>The endpoint that returns a node's name, cluster id and membership.</summary>
     public const string ClusterPath = "/admin/cluster";
 
-    private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(5);
-
     // A timer can fire slightly before a stopwatch reaches its duration.
     private static readonly TimeSpan TimerTolerance = TimeSpan.FromMilliseconds(50);
     private readonly TimeSpan _connectTimeout;
@@ -34,26 +32,21 @@ internal sealed class NodeClient : IDisposable
     /// <param name="url">The node's address.</param>
     /// <param name="access">The credentials and TLS settings; null for none.</param>
     /// <param name="timeout">The response timeout. The default of a minute exceeds the node's own timeouts.</param>
-    /// <param name="connectTimeout">The connect timeout, including the TLS handshake; five seconds by default.</param>
+    /// <param name="connectTimeout">The connect timeout, including the TLS handshake; 30 seconds by default.</param>
     /// <param name="headerEncoding">The encoding of response headers; UTF-8 by default.</param>
     public NodeClient(Uri url, NodeAccess? access = null, TimeSpan? timeout = null, TimeSpan? connectTimeout = null, Encoding? headerEncoding = null)
     {
-        _connectTimeout = connectTimeout ?? DefaultConnectTimeout;
+        _connectTimeout = connectTimeout ?? HttpConnections.ConnectTimeout;
         Url = UrlCredentials.Strip(url);
         access ??= new NodeAccess();
         Access = access.Token is null && url is NodeUrl { Password: { } password }
             ? access with { User = "", Token = password }
             : access;
         _root = Url.GetLeftPart(UriPartial.Path).TrimEnd('/');
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = _connectTimeout,
-            UseProxy = false,
-            SslOptions = Access.Tls(),
-            AllowAutoRedirect = false,
-            RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
-            ResponseHeaderEncodingSelector = (_, _) => headerEncoding ?? Encoding.UTF8,
-        };
+        var handler = HttpConnections.CreateHandler(Access, usesProxy: false);
+        handler.ConnectTimeout = _connectTimeout;
+        handler.RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8;
+        handler.ResponseHeaderEncodingSelector = (_, _) => headerEncoding ?? Encoding.UTF8;
         _http = new HttpClient(handler) { Timeout = timeout ?? TimeSpan.FromMinutes(1) };
         _http.DefaultRequestHeaders.Authorization = Access.Authorization();
     }

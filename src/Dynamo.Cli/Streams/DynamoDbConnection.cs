@@ -18,13 +18,8 @@ namespace Dynamo.Cli.Streams;
 internal sealed class DynamoDbConnection(Uri url, NodeAccess access, Terminal terminal, string? region = null)
     : IDisposable
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler
-    {
-        AllowAutoRedirect = false,
-        ConnectTimeout = TimeSpan.FromSeconds(5),
-        SslOptions = access.Tls(),
-        UseProxy = region is not null && !url.IsLoopback,
-    })
+    private readonly HttpClient _http = new(
+        HttpConnections.CreateHandler(access, usesProxy: region is not null && !url.IsLoopback))
     {
         Timeout = TimeSpan.FromSeconds(30),
     };

@@ -94,12 +94,7 @@ internal sealed partial record DynamoDbEndpoint(Uri Url, string Region)
 
     private sealed class Connections(Uri url, NodeAccess access) : HttpClientFactory
     {
-        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => new(new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            ConnectTimeout = TimeSpan.FromSeconds(10),
-            SslOptions = access.Tls(),
-            UseProxy = !url.IsLoopback,
-        });
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) =>
+            new(HttpConnections.CreateHandler(access, usesProxy: !url.IsLoopback, acceptSeconds: 10));
     }
 }
