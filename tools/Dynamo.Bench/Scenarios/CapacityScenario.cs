@@ -16,7 +16,7 @@ namespace Dynamo.Bench.Scenarios;
 /// </remarks>
 internal static class CapacityScenario
 {
-    private const int DiskRate = 120, ItemBytes = 8_000, ItemsPerNode = 500, InFlightPerNode = 4, PutPercent = 10;
+    private const int DiskRate = 100, ItemBytes = 8_000, ItemsPerNode = 500, InFlightPerNode = 4, PutPercent = 10;
 
     private static readonly int[] Sizes = [3, 12];
     private static readonly string[] Settings =
@@ -77,8 +77,14 @@ internal static class CapacityScenario
             {
                 await using var setup = new BalancedLoad(Table, cluster.Nodes, size * ItemsPerNode);
                 await Table.Create(setup, cluster.Nodes[0], cancel);
+
+                // The sweep's first pass finds the table empty, so the next one is due in about a minute.
+                await Task.Delay(TimeSpan.FromSeconds(15), cancel);
                 await setup.Fill(size, cancel);
                 disk.SetReadDelay(TimeSpan.FromMilliseconds(1));
+
+                // The processes compile the request path now, instead of during the measurement.
+                await cluster.Load("", 2 * size, cancel);
                 return cluster;
             }
             catch
@@ -90,7 +96,7 @@ internal static class CapacityScenario
 
         public async Task<Sample> Measure(int seconds, CancellationToken cancel)
         {
-            // After a pass, the sweep rests for 200 times as long. Its count is partial if it ran during the load.
+            // After the pass that counts the items, the sweep rests for 200 times as long.
             using var calls = new TableCalls(fleet, cancel);
             while ((await calls.Call("DescribeTable", $"'TableName':'{Table.Name}'"))
                 .GetProperty("Table").GetProperty("ItemCount").GetInt32() == 0)
@@ -98,17 +104,22 @@ internal static class CapacityScenario
                 await Task.Delay(TimeSpan.FromSeconds(1), cancel);
             }
 
-            using var load = new ColdLoad(Table, Nodes, size * ItemsPerNode, cancel);
             disk.SetRate(DiskRate);
-            await load.Closed("", Math.Max(1, seconds / 2), size * InFlightPerNode, Request);
+            await Load("", Math.Max(1, seconds / 2), cancel);
             var before = fleet.Processor;
-            var sample = await load.Closed(NameOf(size), seconds, size * InFlightPerNode, Request);
+            var sample = await Load(NameOf(size), seconds, cancel);
             fleet.CheckAlive();
             return sample.With((Sample.Processors, (fleet.Processor - before).TotalSeconds / seconds));
-
-            Task Request() => Random.Shared.Next(100) < PutPercent ? load.Put() : load.Get();
         }
 
         public ValueTask DisposeAsync() => fleet.DisposeAsync();
+
+        private async Task<Sample> Load(string name, int seconds, CancellationToken cancel)
+        {
+            using var load = new ColdLoad(Table, Nodes, size * ItemsPerNode, cancel);
+            return await load.Closed(
+                name, seconds, size * InFlightPerNode,
+                () => Random.Shared.Next(100) < PutPercent ? load.Put() : load.Get());
+        }
     }
 }
