@@ -63,6 +63,60 @@ public sealed class MemtableTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 10)]
+    public void An_index_scan_returns_the_current_terms_in_order(int seed, int percentOfLongTerms)
+    {
+        var (random, memtable) = (new Random(seed), new Memtable());
+        var model = new Dictionary<RecordRow, (List<IndexedTerm> Terms, ulong Versions)>();
+        for (var step = 0; step < 4000; step++)
+        {
+            var id = new RecordRow(
+                new PartitionId(random.Next(2)), Key.Of(random.Next(2) == 0 ? "b" : "bb", $"{random.Next(150)}"));
+            if (random.Next(100) < (step < 2500 ? 80 : 10))
+            {
+                var body = RecordCodec.ToBytes(Samples.Stored((ulong)step + 1).Record);
+                List<IndexedTerm> terms = [.. Enumerable.Range(0, random.Next(4)).Select(_ => RandomTerm())
+                    .DistinctBy(static term => (term.Field, term.Term[0]))];
+                terms.Sort(IndexedTerm.Compare);
+                memtable.Put(id, RandomRow(random), terms, body);
+                model[id] = (terms, IndexRows.VersionsOf(body));
+            }
+            else if (model.Remove(id))
+            {
+                memtable.Remove(id);
+            }
+
+            if (step % 20 == 0) AssertScan(id.Key, RandomTerm());
+        }
+
+        Assert.Equal(model.Values.Sum(static row => row.Terms.Count), _segments.Sum(static s => s.LiveTerms));
+
+        IndexedTerm RandomTerm() => new(
+            random.Next(2) == 0 ? "f" : "fü",
+            [(byte)random.Next(30), .. new byte[random.Next(100) < percentOfLongTerms ? random.Next(40_000) : 0]],
+            random.NextInt64());
+
+        void AssertScan(Key key, IndexedTerm at)
+        {
+            var range = new IndexRange(key.Bucket, at.Field, new[] { (byte)random.Next(10) }, new byte[] { 25 })
+            {
+                After = random.Next(2) == 0 ? new IndexPlace(at.Term, key.Name.ToArray()) : null,
+                IsDescending = random.Next(2) == 0,
+            };
+            var expected =
+                from row in model
+                from term in row.Value.Terms
+                let place = new IndexPlace(term.Term, row.Key.Key.Name.ToArray())
+                where row.Key.Key.Bucket == range.Bucket && term.Field == range.Field && range.Contains(place)
+                orderby place, row.Key.Partition
+                select new IndexRow(place, row.Key.Partition, row.Value.Versions, term.Ends);
+            using var found = memtable.ScanIndex(key.BucketUtf8.ToArray(), range, static _ => false, limit: 100);
+            Assert.Equal((range.IsDescending ? expected.Reverse() : expected).Take(100), found.Matches);
+        }
+    }
+
     [Fact]
     public void The_keys_that_remain_after_a_flush_share_few_pages()
     {

@@ -5,58 +5,64 @@ using Dynamo.Core;
 namespace Dynamo.Storage;
 
 /// <summary>A map from rows to their records in the redo log, sorted by partition and key. Not thread-safe.</summary>
-/// <remarks>
-/// It is a list of pages, like the leaves of a B+ tree. An entry is a header, the bucket and the key's name. Entries
-/// are not objects, because each lives long enough to be promoted and then dies: as objects, they would lengthen every
-/// garbage collection and fragment the heap.
-/// </remarks>
-internal sealed class LoggedRowTable
+/// <remarks>An entry is a header, the bucket, the key's name, and the record's <see cref="LoggedTerms"/>.</remarks>
+internal sealed class LoggedRowTable(PackedList? entries = null)
 {
     private static readonly int HeaderBytes = Unsafe.SizeOf<Header>();
 
-    // No page in this list is empty.
-    private readonly List<SlottedPage> _pages = [];
-    private readonly Stack<SlottedPage> _sparePages = [];
+    private readonly PackedList _entries = entries ?? new PackedList();
 
     // Each file holds one segment at a time, so the file's number identifies an entry's segment.
     private readonly RedoSegment?[] _segments = new RedoSegment?[RedoFile.Count];
 
     /// <summary>Returns a row's entry, or null if it has none.</summary>
-    public LoggedRow? Find(RecordRow id) =>
-        Seek(id.Partition, id.Key) is (var page, var index, true) ? RowOf(_pages[page][index]) : null;
+    public LoggedRow? Find(RecordRow id) => Seek(id.Partition, id.Key, out var at) ? RowOf(_entries[at]) : null;
+
+    /// <summary>Returns the terms of a row that has an entry. They are valid until the next change.</summary>
+    public LoggedTerms TermsOf(RecordRow id)
+    {
+        Invariant.Holds(Seek(id.Partition, id.Key, out var at), "A term in the memtable belongs to a row.");
+        return TermsOf(_entries[at]);
+    }
 
     /// <summary>Adds or replaces a row's entry. Returns the entry that it replaces, or null.</summary>
-    public LoggedRow? Put(RecordRow id, LoggedRow row)
+    public (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Put(
+        RecordRow id, LoggedRow row, LoggedTerms terms = default)
     {
-        var (page, index, isFound) = Seek(id.Partition, id.Key);
-        var entry = isFound ? _pages[page][index] : Insert(page, index, id.Key);
-        LoggedRow? replaced = isFound ? RowOf(entry) : null;
+        var key = id.Key;
+        var length = HeaderBytes + key.BucketUtf8.Length + key.Name.Length + terms.Bytes.Length;
+        var isFound = Seek(id.Partition, key, out var at);
+        var replaced = isFound ? Decode(_entries[at]) : null;
+        if (isFound && _entries[at].Length != length)
+        {
+            _entries.RemoveAt(at);
+            isFound = Seek(id.Partition, key, out at);
+        }
+
+        var entry = isFound ? _entries[at] : _entries.Insert(at, length);
         _segments[row.Segment.File.Slot] = row.Segment;
         MemoryMarshal.Write(entry, new Header(
-            id.Partition.Index, (byte)id.Key.BucketUtf8.Length, (byte)row.Segment.File.Slot, (byte)row.Kind,
-            row.Offset, row.BodyBytes, row.Sum, row.Generation, row.Floor, id.Key.Position));
+            id.Partition.Index, (byte)key.BucketUtf8.Length, (ushort)key.Name.Length, (byte)row.Segment.File.Slot,
+            (byte)row.Kind, row.Offset, row.BodyBytes, row.Sum, row.Generation, row.Floor, key.Position));
+        key.BucketUtf8.CopyTo(entry[HeaderBytes..]);
+        key.Name.CopyTo(entry[(HeaderBytes + key.BucketUtf8.Length)..]);
+        terms.Bytes.CopyTo(entry[^terms.Bytes.Length..]);
         return replaced;
     }
 
     /// <summary>Removes and returns a row's entry, or returns null if it has none.</summary>
-    public LoggedRow? Remove(RecordRow id)
+    public (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Remove(RecordRow id)
     {
-        if (Seek(id.Partition, id.Key) is not (var page, var index, true)) return null;
-        var removed = RowOf(_pages[page][index]);
-        _pages[page].RemoveAt(index);
-        if (_pages[page].Count == 0) Release(page);
-        else MergeIfSparse(page);
-        MergeIfSparse(page - 1);
+        if (!Seek(id.Partition, id.Key, out var at)) return null;
+        var removed = Decode(_entries[at]);
+        _entries.RemoveAt(at);
         return removed;
     }
 
     /// <summary>Returns the entries in ascending order from a key on, or from the partition's start for null.</summary>
     /// <remarks>The result continues into the following partitions.</remarks>
-    public IEnumerable<(RecordRow Id, LoggedRow Row)> From(PartitionId partition, Key? start)
-    {
-        for (var (page, index, _) = Seek(partition, start); page < _pages.Count; (page, index) = (page + 1, 0))
-            for (; index < _pages[page].Count; index++) yield return EntryAt(page, index);
-    }
+    public IEnumerable<(RecordRow Id, LoggedRow Row)> From(PartitionId partition, Key? start) =>
+        _entries.From(PlaceOf(partition, start)).Select(EntryAt);
 
     /// <summary>Returns the entries of a range in ascending order.</summary>
     public IEnumerable<(RecordRow Id, LoggedRow Row)> In(PartitionId partition, KeyRange range) => range.IsEmpty
@@ -66,125 +72,55 @@ internal sealed class LoggedRowTable
             .Where(entry => range.Contains(entry.Id.Key));
 
     /// <summary>Returns the entries that precede a key in its partition and bucket, in descending order.</summary>
-    public IEnumerable<(RecordRow Id, LoggedRow Row)> Before(PartitionId partition, Key before)
-    {
-        var (page, index, _) = Seek(partition, before);
-        while (page > 0 || index > 0)
-        {
-            if (index == 0) index = _pages[--page].Count;
-            var entry = EntryAt(page, --index);
-            if (entry.Id.Partition != partition || entry.Id.Key.Bucket != before.Bucket) yield break;
-            yield return entry;
-        }
-    }
+    public IEnumerable<(RecordRow Id, LoggedRow Row)> Before(PartitionId partition, Key before) =>
+        _entries.Before(PlaceOf(partition, before)).Select(EntryAt)
+            .TakeWhile(entry => entry.Id.Partition == partition && entry.Id.Key.Bucket == before.Bucket);
 
     /// <summary>Returns a copy of the page that holds the first result of <see cref="In"/>, if any.</summary>
     public LoggedRowTable CopyStartOf(PartitionId partition, KeyRange range)
     {
-        var (page, index, isFound) = Seek(partition, range.Start);
-        if (isFound && !range.Contains(range.Start!)) index++;
-        return CopyOf(page < _pages.Count && index == _pages[page].Count ? page + 1 : page);
+        var isExcluded = Seek(partition, range.Start, out var at) && !range.Contains(range.Start!);
+        return CopyFirstPage(_entries.From(at).Skip(isExcluded ? 1 : 0));
     }
 
     /// <summary>Returns a copy of the page that holds the first result of <see cref="Before"/>, if any.</summary>
-    public LoggedRowTable CopyBefore(PartitionId partition, Key before)
-    {
-        var (page, index, _) = Seek(partition, before);
-        return CopyOf(index == 0 ? page - 1 : page);
-    }
+    public LoggedRowTable CopyBefore(PartitionId partition, Key before) =>
+        CopyFirstPage(_entries.Before(PlaceOf(partition, before)));
 
-    private static int Compare(ReadOnlySpan<byte> entry, PartitionId partition, Key? key)
+    private static LoggedTerms TermsOf(ReadOnlySpan<byte> entry)
     {
         ref readonly var header = ref MemoryMarshal.AsRef<Header>(entry);
-        if (header.Partition != partition.Index) return header.Partition.CompareTo(partition.Index);
-        if (key is null) return 1;
-        var byBucket = entry.Slice(HeaderBytes, header.BucketBytes).SequenceCompareTo(key.BucketUtf8);
-        return byBucket != 0 ? byBucket : entry[(HeaderBytes + header.BucketBytes)..].SequenceCompareTo(key.Name);
+        return new LoggedTerms(entry[(HeaderBytes + header.BucketBytes + header.NameBytes)..]);
     }
 
-    // Returns where the key is or would be inserted: in the last page that does not start above it, or else the first.
-    private (int Page, int Index, bool IsFound) Seek(PartitionId partition, Key? key)
+    private bool Seek(PartitionId partition, Key? key, out PackedList.Place place) =>
+        _entries.Seek(new Target(partition, key), out place);
+
+    private PackedList.Place PlaceOf(PartitionId partition, Key? key)
     {
-        if (_pages.Count == 0) return default;
-        var page = 0;
-        for (var last = _pages.Count - 1; page < last;)
-        {
-            var middle = (page + last + 1) / 2;
-            if (Compare(_pages[middle][0], partition, key) <= 0) page = middle;
-            else last = middle - 1;
-        }
-
-        var (entries, index) = (_pages[page], 0);
-        for (var end = entries.Count; index < end;)
-        {
-            var middle = (index + end) / 2;
-            var order = Compare(entries[middle], partition, key);
-            if (order == 0) return (page, middle, true);
-            if (order < 0) index = middle + 1;
-            else end = middle;
-        }
-
-        return (page, index, false);
+        _ = Seek(partition, key, out var place);
+        return place;
     }
 
-    // Returns the new entry, without its header.
-    private Span<byte> Insert(int page, int index, Key key)
+    private LoggedRowTable CopyFirstPage(IEnumerable<PackedList.Place> places)
     {
-        var length = HeaderBytes + key.BucketUtf8.Length + key.Name.Length;
-        if (_pages.Count == 0) AddPage(0);
-        // One split is not enough if the longest keys are all in the half that receives the entry.
-        while (!_pages[page].HasRoomFor(length))
-        {
-            var half = _pages[page].Count / 2;
-            _pages[page].MoveTail(half, AddPage(page + 1));
-            if (index > half) (page, index) = (page + 1, index - half);
-        }
-
-        var entry = _pages[page].Insert(index, length);
-        key.BucketUtf8.CopyTo(entry[HeaderBytes..]);
-        key.Name.CopyTo(entry[^key.Name.Length..]);
-        return entry;
-    }
-
-    // Merges a page with the next one. Otherwise keys that are rewritten all the time could each keep a page in use.
-    private void MergeIfSparse(int page)
-    {
-        if (page < 0 || page + 1 >= _pages.Count) return;
-        if (_pages[page].UsedBytes + _pages[page + 1].UsedBytes > SlottedPage.Bytes / 2) return;
-        _pages[page + 1].MoveTail(0, _pages[page]);
-        Release(page + 1);
-    }
-
-    private SlottedPage AddPage(int page)
-    {
-        _pages.Insert(page, _sparePages.TryPop(out var spare) ? spare : new SlottedPage());
-        return _pages[page];
-    }
-
-    // Pages are reused while writes continue, and left to the garbage collector once the whole log is flushed.
-    private void Release(int page)
-    {
-        _sparePages.Push(_pages[page]);
-        _pages.RemoveAt(page);
-        if (_pages.Count == 0) _sparePages.Clear();
-    }
-
-    private LoggedRowTable CopyOf(int page)
-    {
-        var copy = new LoggedRowTable();
-        if (page >= 0 && page < _pages.Count) copy._pages.Add(_pages[page].Clone());
+        var copy = new LoggedRowTable(_entries.CopyFirstPage(places));
         _segments.CopyTo(copy._segments, 0);
         return copy;
     }
 
-    private (RecordRow Id, LoggedRow Row) EntryAt(int page, int index)
+    private (RecordRow Id, LoggedRow Row) EntryAt(PackedList.Place place)
     {
-        ReadOnlySpan<byte> entry = _pages[page][index];
+        ReadOnlySpan<byte> entry = _entries[place];
         ref readonly var header = ref MemoryMarshal.AsRef<Header>(entry);
         var bucket = InternedName.OfBucket(entry.Slice(HeaderBytes, header.BucketBytes))!;
-        var key = Key.WithPosition(bucket, entry[(HeaderBytes + header.BucketBytes)..], header.Position);
+        var name = entry.Slice(HeaderBytes + header.BucketBytes, header.NameBytes);
+        var key = Key.WithPosition(bucket, name, header.Position);
         return (new RecordRow(new PartitionId(header.Partition), key), RowOf(entry));
     }
+
+    private (LoggedRow Row, IReadOnlyList<IndexedTerm> Terms)? Decode(ReadOnlySpan<byte> entry) =>
+        (RowOf(entry), TermsOf(entry).Decode());
 
     private LoggedRow RowOf(ReadOnlySpan<byte> entry)
     {
@@ -197,6 +133,19 @@ internal sealed class LoggedRowTable
     // The key's ring position is kept so that a scan need not hash the key again.
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Header(
-        int Partition, byte BucketBytes, byte File, byte Kind, int Offset, int BodyBytes, uint Sum, ulong Generation,
-        ulong Floor, Token Position);
+        int Partition, byte BucketBytes, ushort NameBytes, byte File, byte Kind, int Offset, int BodyBytes, uint Sum,
+        ulong Generation, ulong Floor, Token Position);
+
+    private readonly struct Target(PartitionId partition, Key? key) : PackedList.ITarget
+    {
+        public int Compare(ReadOnlySpan<byte> entry)
+        {
+            ref readonly var header = ref MemoryMarshal.AsRef<Header>(entry);
+            if (header.Partition != partition.Index) return header.Partition.CompareTo(partition.Index);
+            if (key is null) return 1;
+            return entry.Slice(HeaderBytes, header.BucketBytes).SequenceCompareTo(key.BucketUtf8) is not 0 and var order
+                ? order
+                : entry.Slice(HeaderBytes + header.BucketBytes, header.NameBytes).SequenceCompareTo(key.Name);
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -18,8 +19,8 @@ internal sealed class Memtable
     private readonly Lock _lock = new();
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
-    private readonly Dictionary<RecordRow, IndexedRecord> _indexed = [];
-    private readonly MemoryIndex _index = new();
+    private readonly LoggedTermTable _index = new();
+    private readonly WireWriter _scratch = new();
     private readonly List<Snapshot> _snapshots = [];
 
     // Tombstones whose kind is Indexed, because they have pending changes. Listings read the set outside the lock.
@@ -39,20 +40,20 @@ internal sealed class Memtable
     /// <param name="body">The encoded record, which is not kept.</param>
     public void Put(RecordRow id, LoggedRow row, IReadOnlyList<IndexedTerm> terms, ReadOnlySpan<byte> body)
     {
-        var indexed = terms.Count > 0 ? new IndexedRecord(terms, IndexRows.VersionsOf(body)) : null;
+        var packed = LoggedTerms.Of(terms, body, _scratch);
         lock (_lock)
         {
-            var replaced = _rows.Put(id, row);
+            var replaced = _rows.Put(id, row, packed);
             if (replaced is null)
             {
                 _rowCounts[id.Partition] = _rowCounts.GetValueOrDefault(id.Partition) + 1;
                 foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: false);
             }
 
-            var replacedTerms = ChangeTerms(id, indexed);
-            if (indexed is not null && RecordCodec.IsCapturedTombstone(body))
+            ChangeTerms(id, replaced?.Terms ?? [], terms);
+            if (terms.Count > 0 && RecordCodec.IsCapturedTombstone(body))
                 _indexedTombstones = _indexedTombstones.Add(id);
-            replaced?.Segment.RemoveLive(id.Key, replaced.Value.BodyBytes, replacedTerms);
+            if (replaced is var (old, oldTerms)) old.Segment.RemoveLive(id.Key, old.BodyBytes, oldTerms.Count);
             row.Segment.AddLive(id.Key, row.BodyBytes, terms.Count);
         }
     }
@@ -62,11 +63,11 @@ internal sealed class Memtable
     {
         lock (_lock)
         {
-            if (_rows.Remove(id) is not { } removed) return;
+            if (_rows.Remove(id) is not var (removed, terms)) return;
             foreach (var snapshot in _snapshots) snapshot.Changing(id, hasEntry: true);
             if (--_rowCounts[id.Partition] == 0) _rowCounts.Remove(id.Partition);
-            var terms = ChangeTerms(id, null);
-            removed.Segment.RemoveLive(id.Key, removed.BodyBytes, terms);
+            ChangeTerms(id, terms, []);
+            removed.Segment.RemoveLive(id.Key, removed.BodyBytes, terms.Count);
         }
     }
 
@@ -134,27 +135,29 @@ internal sealed class Memtable
     }
 
     /// <summary>Takes a snapshot for an index query. It must be disposed.</summary>
+    /// <param name="bucket">The range's bucket, as keys store it.</param>
     /// <param name="range">The range of the query.</param>
     /// <param name="isReplaced">Selects the rows that have queued changes, which are left out.</param>
     /// <param name="limit">The maximum number of index rows.</param>
     /// <remarks>
     /// It does not read the log: the query discards the matches beyond the end of its page, which may be most of them.
     /// </remarks>
-    public Snapshot ScanIndex(IndexRange range, Func<RecordRow, bool> isReplaced, int limit)
+    public Snapshot ScanIndex(byte[] bucket, IndexRange range, Func<RecordRow, bool> isReplaced, int limit)
     {
+        var field = Encoding.UTF8.GetBytes(range.Field);
         lock (_lock)
         {
-            var matches = _index.Scan(range).Where(match => !isReplaced(new RecordRow(match.Partition, match.Key)));
+            var matches = _index.Scan(bucket, field, range).Where(match => !isReplaced(match.Id));
             var snapshot = new Snapshot(this, [.. matches.Take(limit).Select(RowOf)]);
             _snapshots.Add(snapshot);
             return snapshot;
         }
 
-        IndexRow RowOf(MemoryIndex.Entry match)
+        IndexRow RowOf((RecordRow Id, IndexPlace Place) match)
         {
-            var record = _indexed[new RecordRow(match.Partition, match.Key)];
-            var expiry = record.ExpiryOf(range.Field, match.Place.Term.Span);
-            return new IndexRow(match.Place, match.Partition, record.Versions, expiry);
+            var terms = _rows.TermsOf(match.Id);
+            var expiry = terms.ExpiryOf(field, match.Place.Term.Span);
+            return new IndexRow(match.Place, match.Id.Partition, terms.Versions, expiry);
         }
     }
 
@@ -196,14 +199,10 @@ internal sealed class Memtable
         }
     }
 
-    // Sets or clears a row's index terms, and returns how many it had.
-    private int ChangeTerms(RecordRow id, IndexedRecord? record)
+    private void ChangeTerms(RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
     {
-        var before = _indexed.Remove(id, out var replaced) ? replaced.Terms : [];
         if (before.Count > 0) _indexedTombstones = _indexedTombstones.Remove(id);
-        if (record is not null) _indexed.Add(id, record);
-        if (record is not null || before.Count > 0) _index.Change(id.Partition, id.Key, before, record?.Terms ?? []);
-        return before.Count;
+        _index.Change(id, before, after);
     }
 
     /// <summary>The memtable's matches for an index query, and the set of rows that it had at the same time.</summary>
@@ -228,17 +227,5 @@ internal sealed class Memtable
         }
 
         internal void Changing(RecordRow id, bool hasEntry) => _hadEntry.TryAdd(id, hasEntry);
-    }
-
-    /// <summary>The index terms of a record that has any, and its <see cref="IndexRow.Versions"/>.</summary>
-    private sealed record IndexedRecord(IReadOnlyList<IndexedTerm> Terms, ulong Versions)
-    {
-        /// <summary>Returns the expiry of one of the record's terms.</summary>
-        public long ExpiryOf(string field, ReadOnlySpan<byte> term)
-        {
-            var i = 0;
-            while (Terms[i].Field != field || !term.SequenceEqual(Terms[i].Term)) i++;
-            return Terms[i].Ends;
-        }
     }
 }

@@ -1,0 +1,99 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>The index rows of the records in the redo log. Not thread-safe.</summary>
+/// <remarks>An entry is a header, the bucket, the field, the term and the key's name, and is sorted by those.</remarks>
+internal sealed class LoggedTermTable
+{
+    private static readonly int HeaderBytes = Unsafe.SizeOf<Header>();
+
+    private readonly PackedList _entries = new();
+
+    /// <summary>Updates the index rows of a key whose terms change.</summary>
+    public void Change(RecordRow id, IReadOnlyList<IndexedTerm> before, IReadOnlyList<IndexedTerm> after)
+    {
+        if (before.Count + after.Count == 0) return;
+        foreach (var (term, isNew) in TermChanges.Between(before, after))
+        {
+            var field = Encoding.UTF8.GetBytes(term.Field);
+            var entry = new Entry(id.Key.BucketUtf8, field, term.Term, id.Key.Name, id.Partition.Index);
+            Invariant.Holds(_entries.Seek(entry, out var at) != isNew, "The memtable has each term of its rows once.");
+            if (isNew) entry.Write(_entries.Insert(at, entry.Length), id.Key.Position);
+            else _entries.RemoveAt(at);
+        }
+    }
+
+    /// <summary>Returns the index rows of a range in the range's order.</summary>
+    public IEnumerable<(RecordRow Id, IndexPlace Place)> Scan(byte[] bucket, byte[] field, IndexRange range)
+    {
+        var start = range.IsDescending ? range.UpperLimit : range.LowerLimit;
+        _ = _entries.Seek(new Entry(bucket, field, start.Term.Span, start.Name.Span, int.MinValue), out var first);
+        foreach (var at in range.IsDescending ? _entries.Before(first) : _entries.From(first))
+        {
+            var entry = Entry.Of(_entries[at]);
+            if (!entry.Bucket.SequenceEqual(bucket) || !entry.Field.SequenceEqual(field)
+                || entry.Term.SequenceCompareTo(range.From.Span) < 0
+                || entry.Term.SequenceCompareTo(range.To.Span) > 0) yield break;
+            var place = new IndexPlace(entry.Term.ToArray(), entry.Name.ToArray());
+            var position = MemoryMarshal.AsRef<Header>(_entries[at]).Position;
+            var key = Key.WithPosition(InternedName.OfBucket(bucket)!, entry.Name, position);
+            if (range.Contains(place)) yield return (new RecordRow(new PartitionId(entry.Partition), key), place);
+        }
+    }
+
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
+    private readonly record struct Header(
+        int Partition, byte BucketBytes, ushort FieldBytes, int TermBytes, Token Position);
+
+    private readonly ref struct Entry(
+        ReadOnlySpan<byte> bucket, ReadOnlySpan<byte> field, ReadOnlySpan<byte> term, ReadOnlySpan<byte> name,
+        int partition) : PackedList.ITarget
+    {
+        public ReadOnlySpan<byte> Bucket { get; } = bucket;
+
+        public ReadOnlySpan<byte> Field { get; } = field;
+
+        public ReadOnlySpan<byte> Term { get; } = term;
+
+        public ReadOnlySpan<byte> Name { get; } = name;
+
+        public int Partition => partition;
+
+        public int Length => HeaderBytes + Bucket.Length + Field.Length + Term.Length + Name.Length;
+
+        public static Entry Of(ReadOnlySpan<byte> bytes)
+        {
+            ref readonly var header = ref MemoryMarshal.AsRef<Header>(bytes);
+            var fieldAt = HeaderBytes + header.BucketBytes;
+            var termAt = fieldAt + header.FieldBytes;
+            var nameAt = termAt + header.TermBytes;
+            return new Entry(
+                bytes[HeaderBytes..fieldAt], bytes[fieldAt..termAt], bytes[termAt..nameAt], bytes[nameAt..],
+                header.Partition);
+        }
+
+        public int Compare(ReadOnlySpan<byte> entry)
+        {
+            var other = Of(entry);
+            var order = other.Bucket.SequenceCompareTo(Bucket);
+            if (order == 0) order = other.Field.SequenceCompareTo(Field);
+            if (order == 0) order = other.Term.SequenceCompareTo(Term);
+            if (order == 0) order = other.Name.SequenceCompareTo(Name);
+            return order == 0 ? other.Partition.CompareTo(partition) : order;
+        }
+
+        public void Write(Span<byte> to, Token position)
+        {
+            MemoryMarshal.Write(
+                to, new Header(partition, (byte)Bucket.Length, (ushort)Field.Length, Term.Length, position));
+            Bucket.CopyTo(to[HeaderBytes..]);
+            Field.CopyTo(to[(HeaderBytes + Bucket.Length)..]);
+            Term.CopyTo(to[^(Term.Length + Name.Length)..]);
+            Name.CopyTo(to[^Name.Length..]);
+        }
+    }
+}
