@@ -57,6 +57,39 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Fact]
+    public void The_flush_waits_for_a_checkpoint_but_only_until_the_log_is_about_to_be_full()
+    {
+        using var mayCheckpoint = new ManualResetEventSlim();
+        var (checkpoints, steps, written) = (0, 0, 0);
+        using var engine = SqliteEngine.Open(Options with
+        {
+            RedoLogBytes = 8 << 20,
+            BeforeFlush = _ => Interlocked.Increment(ref steps),
+            BeforeCheckpoint = _ =>
+            {
+                Interlocked.Increment(ref checkpoints);
+                mayCheckpoint.Wait(WaitTimeout);
+            },
+        });
+        engine.Store(Put(KeyOf(-1), Stored(1, new string('v', 2 << 20))));
+        BlockUntil(() => Volatile.Read(ref checkpoints) == 1, WaitTimeout);
+
+        // A segment holds 3,584 to 4,096 small rows.
+        var (whileHalfFull, atEnd) = (StepsAfter(5_500), StepsAfter(8_500));
+        mayCheckpoint.Set();
+
+        Assert.Equal(0, whileHalfFull);
+        Assert.InRange(atEnd, 1, int.MaxValue);
+
+        int StepsAfter(int rows)
+        {
+            for (; written < rows; written += 100)
+                engine.Store([.. Enumerable.Range(written, 100).Select(i => Put(KeyOf(i), Stored(1)))]);
+            return Volatile.Read(ref steps);
+        }
+    }
+
+    [Fact]
     public void An_index_query_does_not_read_the_log()
     {
         using var engine = SqliteEngine.Open(Options);

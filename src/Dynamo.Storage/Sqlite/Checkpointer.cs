@@ -9,7 +9,8 @@ namespace Dynamo.Storage;
 /// checkpoint also delays commits, in proportion to its size, because the disk must sync both.
 /// The log can restart only when it is fully checkpointed, which this thread never achieves while the writer is busy.
 /// So it copies about 50 pages at a time, and when the log reaches its limit (4,000 pages by default) the writer
-/// copies the last few between two transactions.
+/// copies the last few between two transactions. SQLite syncs the database only in a checkpoint that no commit has
+/// overlapped, so the last round here must be short. Otherwise the writer would sync the pages of all rounds.
 /// </remarks>
 internal sealed class Checkpointer : IDisposable
 {
@@ -43,6 +44,9 @@ internal sealed class Checkpointer : IDisposable
 
     /// <summary>The error of the last checkpoint, or null. A failure loses no data, but the log grows.</summary>
     public string? Error => _error;
+
+    /// <summary>Whether a checkpoint is due or in progress.</summary>
+    public bool IsRunning => _running;
 
     /// <summary>Records the pages that a transaction added to the log. Called by the writer.</summary>
     public void Wrote(int pages)
@@ -102,13 +106,14 @@ internal sealed class Checkpointer : IDisposable
         {
             var connection = _connection ??= Open();
             _options.BeforeCheckpoint?.Invoke(connection.Handle);
-            for (var round = 0; round < MaxRounds && !_closing; round++)
+            for (var (round, done) = (0, 0); round < MaxRounds && !_closing; round++)
             {
                 var code = connection.Handle.Checkpoint(out var inLog, out var copied);
                 if (code == raw.SQLITE_BUSY) return null;
                 connection.Handle.Check(code);
                 if (inLog < _options.CheckpointPages) return null;
-                if (inLog - copied <= MaxPagesForWriter) break;
+                if (inLog - done <= MaxPagesForWriter) break;
+                done = copied;
             }
 
             _writerMayFinish = true;

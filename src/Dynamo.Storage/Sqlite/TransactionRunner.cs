@@ -15,6 +15,8 @@ internal sealed class TransactionRunner : IDisposable
     // Every row can add several pages to the write-ahead log.
     private const int RowsPerStepOnTightDisk = 128;
 
+    private const int CheckpointPollMilliseconds = 5;
+
     private readonly string _path;
     private readonly SqliteOptions _options;
     private readonly StoreTotals _totals;
@@ -124,7 +126,7 @@ internal sealed class TransactionRunner : IDisposable
     /// <summary>Returns the time until <see cref="RunBackgroundWork"/> has work, or null if it has none.</summary>
     public TimeSpan? TimeUntilBackgroundWork()
     {
-        var next = Math.Min(_schedule.NextStep() ?? long.MaxValue, _error is null ? long.MaxValue : _probeAt);
+        var next = Math.Min(NextFlushStep() ?? long.MaxValue, _error is null ? long.MaxValue : _probeAt);
         return next == long.MaxValue ? null : TimeSpan.FromMilliseconds(Math.Max(0, next - Now));
     }
 
@@ -134,7 +136,7 @@ internal sealed class TransactionRunner : IDisposable
     {
         if (_error is not null && Now >= _probeAt)
             SetError(Attempt(static connection => connection.Probe(), _options.BeforeTransaction));
-        if (_schedule.NextStep() <= Now) FlushStep(_schedule.RowsPerStep(batchSize, Now), out _);
+        if (NextFlushStep() <= Now) FlushStep(_schedule.RowsPerStep(batchSize, Now), out _);
     }
 
     /// <summary>Makes commits bypass the redo log until the matching <see cref="ResumeRedoLog"/>. Thread-safe.</summary>
@@ -193,6 +195,11 @@ internal sealed class TransactionRunner : IDisposable
         // SQLite keeps the write-ahead log if its last checkpoint fails.
         if (_log.DeleteIfEmpty() && !File.Exists(_path + "-wal")) _watermark.Delete();
     }
+
+    // Logged batches add no pages, so without the flush a checkpoint catches up and leaves nothing to this thread.
+    private long? NextFlushStep() => _schedule.NextStep() is not { } due ? null
+        : _checkpointer.IsRunning && !_schedule.IsLate ? Math.Max(due, Now + CheckpointPollMilliseconds)
+        : due;
 
     private bool TryFlushAll()
     {

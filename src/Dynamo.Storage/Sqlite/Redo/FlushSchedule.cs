@@ -3,8 +3,8 @@ namespace Dynamo.Storage;
 /// <summary>Decides when the writer thread flushes the redo log. Times are milliseconds on a monotonic clock.</summary>
 /// <remarks>
 /// Commits wait for a flush step, so steps are small and spread out. They follow each other without a pause only when
-/// the flush would otherwise not end by the time that the other segment is half full. An idle store takes larger
-/// steps, because every step rewrites the index pages that it touches and empties the readers' page caches.
+/// the flush would otherwise not end by the time that the other segment is three quarters full. An idle store takes
+/// larger steps, because every step rewrites the index pages that it touches and empties the readers' page caches.
 /// </remarks>
 internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
 {
@@ -13,6 +13,8 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
     // In a large store each row can cost several disk reads and writes, so a light load gets short, rare steps.
     private const int LightRowsPerStep = 32, PauseFactor = 9, MaxPauseMilliseconds = 500;
 
+    private const double EndAtFill = 0.75;
+
     private RedoSegment? _segment;
     private int _initialRows;
     private long _pausedUntil, _retryAt;
@@ -20,12 +22,15 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
     // A store that has just opened is not idle: its node is starting, and is about to vote.
     private long _lastWrite = Environment.TickCount64;
 
+    /// <summary>Whether the flush should have ended, so that the log is about to run out of space.</summary>
+    public bool IsLate => log.Fill >= EndAtFill;
+
     private long IdleAt => _lastWrite + (long)options.FlushAfterIdle.TotalMilliseconds;
 
-    /// <summary>Returns the rows for a step: enough to keep ahead of the batches, or more in an idle store.</summary>
+    /// <summary>Returns the rows for a step. A late flush takes enough to keep ahead of the batches.</summary>
     public int RowsPerStep(int batchSize, long now) => batchSize == 0 && now >= IdleAt ? IdleRowsPerStep
         : batchSize * RowsPerWrite < LightRowsPerStep ? LightRowsPerStep
-        : Math.Max(MinRowsPerStep, RowsPerWrite * batchSize);
+        : Math.Max(MinRowsPerStep, IsLate ? RowsPerWrite * batchSize : 0);
 
     public void OnWrite(long now) => _lastWrite = now;
 
@@ -47,7 +52,7 @@ internal sealed class FlushSchedule(RedoLog log, SqliteOptions options)
             _initialRows = segment.LiveRows;
         }
 
-        var isBehind = segment.LiveRows > _initialRows * (1 - (2 * log.Fill));
+        var isBehind = segment.LiveRows > _initialRows * (1 - (log.Fill / EndAtFill));
         return Math.Max(_retryAt, isBehind ? 0 : _pausedUntil);
     }
 }
