@@ -11,6 +11,9 @@ namespace Dynamo.Telemetry;
 /// <param name="send">Sends a message to another node; called from any thread.</param>
 internal sealed class ClientActivity(TimeProvider time, Action<NodeId, Message> send)
 {
+    // On a saturated disk or CPU, clients cannot reach the rate that otherwise shows them to be active.
+    private const int WeightOfDelayedCall = 10;
+
     // A busy node repeats its notice about once a second.
     private static readonly ClientsActive Notice = new(Seconds: 3);
 
@@ -30,32 +33,49 @@ internal sealed class ClientActivity(TimeProvider time, Action<NodeId, Message> 
     /// <summary>Counts a request that this node has coordinated.</summary>
     public void OnRequestEnded(ClusterView? view)
     {
-        if (view is null || !view.ConsistentTypes.ContainsKey(TableType.Name) || !CountReachesThreshold()) return;
-        OnNotice(Notice);
-        if (view.SpokenLevel < CatalogInvalidate.Level) return;
-        foreach (var peer in view.Peers.Where(view.IsReachable)) send(peer, Notice);
+        if (view?.ConsistentTypes.ContainsKey(TableType.Name) == true && !TakeSweepRequest()) Count(1, view);
+    }
+
+    /// <summary>Counts a client's call that was slow, which weighs as much as several requests.</summary>
+    public void OnDelayedCall(ClusterView? view)
+    {
+        if (view is not null) Count(WeightOfDelayedCall, view);
     }
 
     public void OnNotice(ClientsActive notice) =>
         Volatile.Write(ref _busyUntil, time.GetTimestamp() + (notice.Seconds * time.TimestampFrequency));
 
-    private bool CountReachesThreshold()
+    private bool TakeSweepRequest()
     {
         lock (_lock)
         {
-            if (_sweepRequests > 0)
-            {
-                _sweepRequests--;
-                return false;
-            }
+            if (_sweepRequests == 0) return false;
+            _sweepRequests--;
+            return true;
+        }
+    }
 
+    private void Count(int requests, ClusterView view)
+    {
+        if (!ReachesThreshold(requests)) return;
+        OnNotice(Notice);
+        if (view.SpokenLevel < CatalogInvalidate.Level) return;
+        foreach (var peer in view.Peers.Where(view.IsReachable)) send(peer, Notice);
+    }
+
+    private bool ReachesThreshold(int requests)
+    {
+        lock (_lock)
+        {
             if (time.GetTimestamp() is var now && now >= _secondEndsAt)
             {
                 _secondEndsAt = now + time.TimestampFrequency;
                 _requests = 0;
             }
 
-            return ++_requests == BackgroundPace.Asked;
+            var wasBelow = _requests < BackgroundPace.Asked;
+            _requests += requests;
+            return wasBelow && _requests >= BackgroundPace.Asked;
         }
     }
 }

@@ -21,13 +21,16 @@ internal sealed class Headroom(TimeProvider time, TimeSpan target)
     /// <summary>The share, from 0.05 to 1.</summary>
     public double Share => Volatile.Read(ref _share);
 
+    /// <summary>Returns whether a request that took this long counts as delayed.</summary>
+    public bool IsDelay(TimeSpan took) => took > target;
+
     /// <summary>Records a request's time, without the round trips to distant nodes.</summary>
     public void OnRequest(TimeSpan took)
     {
         lock (_lock)
         {
             _requests++;
-            if (took > target) _delayed++;
+            if (IsDelay(took)) _delayed++;
             if (time.GetElapsedTime(_windowStart) < Window) return;
             _share = Math.Clamp(_delayed > _requests * MaxDelayed ? _share / 2 : _share + Step, Floor, 1);
             _windowStart = time.GetTimestamp();

@@ -63,7 +63,7 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
     public void Leave(Ticket ticket, bool hasSucceeded)
     {
         var distance = DistanceOf(node);
-        if (hasSucceeded && ticket.Cost <= MaxCostOfSmallCall) Headroom.OnRequest(Now - ticket.Since - distance);
+        if (hasSucceeded && ticket.Cost <= MaxCostOfSmallCall) OnSmallCall(Now - ticket.Since - distance);
         lock (_lock)
         {
             _queue.Leave(ticket, hasSucceeded, distance, Now);
@@ -83,6 +83,12 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
         }
 
         return Task.Delay(RejectionDelay, time);
+    }
+
+    private void OnSmallCall(TimeSpan took)
+    {
+        Headroom.OnRequest(took);
+        if (Headroom.IsDelay(took)) node.TableMailbox()?.Clients.OnDelayedCall(node.View());
     }
 
     private void WatchMembers()

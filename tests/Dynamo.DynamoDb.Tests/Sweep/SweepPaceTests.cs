@@ -28,6 +28,26 @@ public sealed class SweepPaceTests
     }
 
     [Fact]
+    public async Task The_sweep_pauses_for_a_few_calls_only_if_they_take_over_twice_the_queue_target()
+    {
+        await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
+        var port = cluster.Embedded.Nodes[0].Port;
+        var (store, settings) = (new SweepStore(port), NodeSettings.Standard);
+        var admission = new TableAdmission(port, _time, settings, maxCalls: 64);
+
+        Assert.False(await PausesAfterCalls(2 * settings.QueueTarget));
+        await Eventually("the sweep pauses", () => PausesAfterCalls(3 * settings.QueueTarget));
+
+        async Task<bool> PausesAfterCalls(TimeSpan latency)
+        {
+            var tickets = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => admission.Enter("slow", 1).AsTask()));
+            _time.Advance(latency);
+            foreach (var ticket in tickets) admission.Leave(ticket!, hasSucceeded: true);
+            return Pauses(store);
+        }
+    }
+
+    [Fact]
     public void A_notice_of_active_clients_expires()
     {
         var activity = new ClientActivity(_time, static (_, _) => { });
