@@ -68,6 +68,8 @@ internal abstract class TableMutant : Mutant
 
         public override async Task<Outcome> Execute(TableProcess process, ClientRequest request)
         {
+            // The backfill then writes each item on its own.
+            if (request is BulkSwapRequest) return new ConditionFailed(true);
             if (request is not ConsistentWriteRequest { Value: not null, Key: var key })
                 return await process.Execute(request);
             var time = process.Service.Time;

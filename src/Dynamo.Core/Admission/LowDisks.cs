@@ -74,6 +74,7 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
         MergeRequest { Record.IsDeleted: false } merge => [(merge.Key, false)],
         ConsistentWriteRequest { Value: not null } write => [(write.Key, write.Capture is not null)],
         BulkWriteRequest bulk => [(bulk.Rows[0].Key, false)],
+        BulkSwapRequest swap => [(swap.Rows[0].Key, false)],
         CommitRequest commit => commit.Actions.Where(static action => action.Kind == ActionKind.Put)
             .Select(static action => (action.Key, action.Log is not null)),
         _ => [],

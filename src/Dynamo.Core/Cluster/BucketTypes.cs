@@ -79,6 +79,7 @@ public static partial class BucketTypes
         ReadTogetherRequest { Keys: [var first, ..] } => first.Bucket,
         RangeReadRequest range => range.Partition.Bucket,
         BulkWriteRequest bulk => bulk.Rows[0].Key.Bucket,
+        BulkSwapRequest swap => swap.Rows[0].Key.Bucket,
         ScanRequest scan => scan.Bucket,
         LogRequest log => log.Bucket,
         UpdateRequest update => update.Key.Bucket,

@@ -412,6 +412,7 @@ public sealed class Coordinator : INodeMachine
         ReadTogetherRequest read => new InFlightReadTogether(_node, origin, read),
         RangeReadRequest range => new InFlightRange(_node, origin, range),
         BulkWriteRequest bulk => new InFlightBulkWrite(_node, origin, bulk),
+        BulkSwapRequest swap => new InFlightBulkSwap(_node, origin, swap),
         ScanRequest scan => new InFlightScan(_node, origin, scan),
         LogExtentRequest extent => new InFlightLogExtent(_node, origin, extent),
         ReadLogRequest read => new InFlightLogRead(_node, origin, read),

@@ -72,6 +72,7 @@ public static partial class WireCodec
                 KeyWithPosition(to, m.First);
                 Write(to, m.Ballot);
                 RangeRows(to, m.Page);
+                OptionalDigest(to, m.Digest);
                 break;
             case BallotRequest m:
                 Id(to, m.Id);
@@ -247,8 +248,9 @@ public static partial class WireCodec
             Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch), SortRange(ref from),
             from.Count(RangeReadRequest.MaxLimit), new UInt128(from.Fixed64(), from.Fixed64())),
         MessageTag.RangeCheckReply => ReadRangeCheckReply(ref from),
-        MessageTag.BulkVote =>
-            new BulkVote(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RangeRows(ref from)),
+        MessageTag.BulkVote => new BulkVote(
+            Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RangeRows(ref from),
+            OptionalDigest(ref from)),
         MessageTag.PaxosPrepare =>
             new PaxosPrepare(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), ReadBallot(ref from)),
         MessageTag.PaxosAccept => new PaxosAccept(
@@ -284,7 +286,7 @@ public static partial class WireCodec
         MessageTag.MarkReply => new MarkReply(Id(ref from), from.Fixed64(), from.Number()),
         MessageTag.PageGet => new PageGet(
             Id(ref from), Group(ref from), GroupConfiguration.Read(ref from), OptionalKey(ref from),
-            from.Bool() ? new UInt128(from.Fixed64(), from.Fixed64()) : null),
+            OptionalDigest(ref from)),
         MessageTag.PageMatch => new PageMatch(Id(ref from), GroupReport.Read(ref from)),
         MessageTag.MissedKeysGet => new MissedKeysGet(Id(ref from), from.Signed()),
         MessageTag.MissedKeysReply => new MissedKeysReply(
@@ -381,6 +383,9 @@ public static partial class WireCodec
 
     private static ImmutableArray<Tombstone> Tombstones(ref WireReader from) =>
         Page(ref from, static (ref WireReader from) => new Tombstone(Key(ref from), ReadBallot(ref from)));
+
+    private static UInt128? OptionalDigest(ref WireReader from) =>
+        from.Bool() ? new UInt128(from.Fixed64(), from.Fixed64()) : null;
 
     private static void OptionalDigest(WireWriter to, UInt128? digest)
     {

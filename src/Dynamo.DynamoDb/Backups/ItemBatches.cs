@@ -26,6 +26,11 @@ internal sealed class ItemBatches(
 
     public bool IsFull => _bytes >= MaxBufferedBytes || _buffer.Count >= 4 * store.Limits.SmallTableItems;
 
+    /// <summary>Divides rows into the batches of bulk writes or swaps.</summary>
+    public static IEnumerable<List<(Key Key, Value? Value)>> ForBulk(
+        Ring ring, IEnumerable<(Key Key, Value? Value)> rows) =>
+        rows.GroupBy(row => ring.PartitionOf(row.Key)).SelectMany(static partition => Batches(partition, Bulk));
+
     /// <summary>Buffers an item of the source, or its absence, in place of any earlier value for its key.</summary>
     public void Add(Key source, Value? value)
     {
@@ -44,11 +49,9 @@ internal sealed class ItemBatches(
     /// <param name="cancel">Stops the work.</param>
     public async Task Flush(Func<WriteGuard?> guard, Func<Task> endStep, CancellationToken cancel)
     {
-        var ring = store.Node.Ring;
         var rows = _buffer.Select(InTarget).Where(row => row.Value is not null || !IsTargetEmpty);
-        var batches = new Queue<List<(Key Key, Value? Value)>>(guard() is null
-            ? Batches(rows, Transaction)
-            : rows.GroupBy(row => ring.PartitionOf(row.Key)).SelectMany(static partition => Batches(partition, Bulk)));
+        var batches = new Queue<List<(Key Key, Value? Value)>>(
+            guard() is null ? Batches(rows, Transaction) : ForBulk(store.Node.Ring, rows));
         while (batches.Count > 0)
         {
             // The votes for clients queue behind every item in flight.

@@ -19,6 +19,19 @@ internal sealed class EntryWrites(SweepStore store)
         return stored is not null;
     }
 
+    /// <summary>Replaces items of one partition by a bulk swap. If it returns false, any may be unchanged.</summary>
+    public static async Task<bool> ReplaceAll(
+        SweepStore store, TableDefinition table, IEnumerable<(Key Key, ItemRow Old, Value Value)> items)
+    {
+        var entries = new EntryWrites(store);
+        var swap = new BulkSwapRequest([.. items.Select(item =>
+            (item.Key, item.Old.Version, entries.Add(table, item.Key, item.Old, item.Value)!))]);
+        await entries.Put(call: null).ConfigureAwait(false);
+        var isApplied = await store.Execute(swap).ConfigureAwait(false) is Stored;
+        await entries.CleanUp(isApplied).ConfigureAwait(false);
+        return isApplied;
+    }
+
     /// <summary>Notes the change of an item, and returns its new value with the receipts.</summary>
     /// <param name="table">The definition.</param>
     /// <param name="key">The item's key.</param>

@@ -47,6 +47,28 @@ internal static class Reindexing
         }
     }
 
+    /// <summary>Works like <see cref="Correct"/> for a page, whose items share rounds where possible.</summary>
+    public static Task CorrectAll(
+        SweepStore store, TableDefinition table, List<KeyedValue> items, CancellationToken cancel)
+    {
+        var old = items.ToDictionary(static item => item.Key);
+        var outdated = items.Select(item => (item.Key, Value: Reindexed(table, item.Found.Siblings[0].Value!)))
+            .Where(static row => row.Value is not null);
+        return SweepStore.ForEach(ItemBatches.ForBulk(store.Node.Ring, outdated), CorrectBatch, cancel);
+
+        async Task CorrectBatch(List<(Key Key, Value? Value)> batch)
+        {
+            var isDone = false;
+            var rows = batch.Select(row => (row.Key, ItemRow.Of(old[row.Key].Found), row.Value!));
+            if (batch.Count > 1 && store.CanSplit)
+                await store.Swaps.Run(
+                    async () => isDone = await EntryWrites.ReplaceAll(store, table, rows).ConfigureAwait(false), cancel)
+                    .ConfigureAwait(false);
+            if (isDone) return;
+            await store.Change(batch, row => Correct(store, table, old[row.Key]), cancel).ConfigureAwait(false);
+        }
+    }
+
     // Returns the value with the right terms but no known receipts, or null if it has both.
     private static Value? Reindexed(TableDefinition table, Value value)
     {

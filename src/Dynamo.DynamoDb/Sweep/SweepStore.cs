@@ -14,6 +14,9 @@ internal sealed class SweepStore(INodePort node)
     // The limit for all tasks together. Clients queue behind these changes, and more of them would gain little speed.
     private TaskSlots Changes => LazyInitializer.EnsureInitialized(ref field, static () => new(MaxChanges));
 
+    /// <summary>The one slot for bulk swaps. More would enlarge the batches that clients' votes wait for.</summary>
+    public TaskSlots Swaps => LazyInitializer.EnsureInitialized(ref field, static () => new(1));
+
     public INodePort Node => node;
 
     public SweepLimits Limits { get; init; } = new();

@@ -172,7 +172,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             intact.Add(row);
         }
 
-        await store.Change(intact, row => Reindexing.Correct(store, table, row), cancel).ConfigureAwait(false);
+        await Reindexing.CorrectAll(store, table, intact, cancel).ConfigureAwait(false);
         return page.Next;
     }
 

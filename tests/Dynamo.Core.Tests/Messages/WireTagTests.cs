@@ -25,7 +25,7 @@ public class WireTagTests
         AssertCases<RequestTag>(
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
-                typeof(VersionLimitRequest), typeof(BulkWriteRequest)]),
+                typeof(VersionLimitRequest), typeof(BulkWriteRequest), typeof(BulkSwapRequest)]),
             WireCases.Requests);
         AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
     }

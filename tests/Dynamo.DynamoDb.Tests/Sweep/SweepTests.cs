@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Dynamo.Core;
 using Dynamo.Embedded;
@@ -45,6 +46,27 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Equal(["changed", "untouched"], await Indexed(index));
         Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!)!.Item);
         Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+    }
+
+    [Fact]
+    public async Task A_backfill_writes_items_singly_only_if_one_in_their_partition_has_changed()
+    {
+        string[] names = [.. Enumerable.Range(100, 100).Select(static i => $"{i}")];
+        await Task.WhenAll(names.Select(name => Put(name, "red")));
+        var (old, index, singles) = (_table, await AddIndex(), new ConcurrentBag<Key>());
+        _before = request =>
+        {
+            if (request is ConsistentWriteRequest { Key: var key } && key.Bucket == _table.Bucket) singles.Add(key);
+            return Task.FromResult<Outcome?>(null);
+        };
+        BeforeFirst(request => IsWriteOf(request, "150"), () => Put("150", "blue", old));
+
+        await Pass();
+
+        var ring = _store.Node.Ring;
+        Assert.Equal(ring.PartitionOf(KeyOf("150")), Assert.Single(singles.Select(ring.PartitionOf).Distinct()));
+        Assert.Equal(names, (await Indexed(index)).Order(StringComparer.Ordinal));
+        Assert.Equal(ItemOf("150", "blue"), StoredItem.Of((await _store.Read(KeyOf("150")))!)!.Item);
     }
 
     [Theory]
@@ -300,7 +322,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     private Key KeyOf(string pk) => _table.KeyOfItem(ItemOf(pk, ""));
 
     private bool IsWriteOf(ClientRequest request, string pk) =>
-        request is ConsistentWriteRequest write && write.Key.Equals(KeyOf(pk));
+        (request is ConsistentWriteRequest write && write.Key.Equals(KeyOf(pk)))
+        || (request is BulkSwapRequest swap && swap.Rows.Any(row => row.Key.Equals(KeyOf(pk))));
 
     private Task Put(string pk, object value, TableDefinition? definition = null) =>
         Write(pk, StoredItem.Encode(definition ?? _table, ItemOf(pk, value)));

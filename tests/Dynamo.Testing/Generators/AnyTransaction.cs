@@ -11,7 +11,8 @@ internal static class AnyTransaction
     [
         .. AnyPoll.Messages,
         r => new BulkVote(Any.Id(r), SortedKey(r), new Ballot(r.Below(1 << 30)),
-            new RangeRows(Any.Many(r, 3, static x => new RangeRow(SortedKey(x), Any.Record(x))), null)),
+            new RangeRows(Any.Many(r, 3, static x => new RangeRow(SortedKey(x), Any.Record(x))), null),
+            r.Chance(0.5) ? new UInt128(r.Next(), r.Next()) : null),
         r => new RangeCheck(Any.Id(r), SortedKey(r), r.Below(1000), Range(r), r.Below(1000), new UInt128(r.Next(), r.Next())),
         r => new RangeCheckReply(Any.Id(r), (RangeCheckResult)r.Below(4),
             Any.Many(r, 3, static x => new RowEntry(SortedKey(x), new Ballot(x.Below(1 << 30)), false, Record.Empty))),

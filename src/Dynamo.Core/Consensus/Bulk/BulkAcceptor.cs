@@ -28,7 +28,7 @@ internal static class BulkAcceptor
             var row = vote.IsAccept ? ConsistentRow.Accept(ballot, record) : old with { Promised = ballot };
             if (vote.IsAccept) node.ReportToWatchers(key);
             var put = group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept);
-            changes.Add(vote.IsAccept ? put with { SkipsCache = true } : put);
+            changes.Add(vote.IsAccept || vote.Digest is not null ? put with { SkipsCache = true } : put);
             if (group.IsServing) group.Reaper.Track(key, row);
         }
 
@@ -48,6 +48,10 @@ internal static class BulkAcceptor
             rows.Add(row);
         }
 
-        return rows;
+        // The promise of a swap stands for a report of the proposer's own records.
+        return vote.Digest is { } digest
+            && digest != new RowPage([.. vote.Page.Rows.Select(static row => row.Key).Zip(rows)], IsLast: true).Digest()
+                ? null
+                : rows;
     }
 }

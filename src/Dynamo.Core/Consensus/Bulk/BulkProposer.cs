@@ -1,30 +1,37 @@
 namespace Dynamo.Core;
 
-/// <summary>One phase of a bulk write: the prepare, which returns its ballot as a version, or the accept.</summary>
-/// <remarks>The new values do not depend on the old ones, so a prepare collects no records.</remarks>
+/// <summary>The rounds for many keys of one group, under one ballot.</summary>
+/// <remarks>
+/// A bulk write is two calls: the prepare, which returns its ballot as a version, and the accept. A bulk swap runs both
+/// phases in one call. A prepare collects no records. Those of a write do not depend on the old ones, and for a swap
+/// a voter promises only if it has the same records as the proposer.
+/// </remarks>
 internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key first, PendingOperation pending)
     : ConsensusTask(node)
 {
     private readonly GroupConfiguration _configuration = group.Configuration;
+    private readonly RangeRows _page = pending.Operation.Page!;
     private Ballot _ballot = new(pending.Operation.Version), _highestSeen;
+    private bool _isAccept = pending.Operation.Version != 0;
     private VoteCount _votes;
     private int _timeouts;
 
-    private bool IsAccept => pending.Operation.Version != 0;
+    // The rows that a swap replaces, or null for a write.
+    private RowPage? _replaced;
 
     public void Start()
     {
         if (!group.VotesIn(_configuration.Epoch)) End(CallStatus.NotVoter);
         else if (Node.Now >= pending.Deadline || !Node.ReachesMajority(_configuration)) End(CallStatus.NoQuorum);
-        else if (!IsAccept) Prepare();
+        else if (!_isAccept) Prepare();
         else if (_ballot.Epoch != _configuration.Epoch) End(CallStatus.FailedOnExistingKey);
-        else Broadcast(pending.Operation.Page! with { Rows = [.. pending.Operation.Page!.Rows.Select(WithWriter)] });
+        else Broadcast(_page with { Rows = [.. _page.Rows.Select(Proposed)] }, digest: null);
     }
 
     public override void OnTimer()
     {
         _timeouts++;
-        if (IsAccept && _votes.HasRejection) End(CallStatus.FailedOnExistingKey);
+        if (_isAccept && _votes.HasRejection) End(CallStatus.FailedOnExistingKey);
         else Start();
     }
 
@@ -32,15 +39,34 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
     {
         if (response is not PaxosReply reply || !_votes.Add(from, reply.Vote == Vote.Granted)) return;
         if (reply.Vote == Vote.Preempted) _highestSeen = Ballot.Max(_highestSeen, reply.Promised);
-        if (_votes.HasMajority) End(CallStatus.Done, ConsistentRow.Vacancy(_ballot));
+        if (_votes.HasMajority) OnMajority();
         else if (_votes.MayReachMajority) return;
-        else if (!IsAccept && _highestSeen >= _ballot) Start();
+        else if (!_isAccept && _highestSeen >= _ballot) Start();
         else End(CallStatus.FailedOnExistingKey);
+    }
+
+    private void OnMajority()
+    {
+        if (_isAccept || _replaced is null)
+        {
+            End(CallStatus.Done, ConsistentRow.Vacancy(_ballot));
+            return;
+        }
+
+        _isAccept = true;
+        Start();
     }
 
     private void Prepare()
     {
+        if (pending.Operation.Condition == WriteCondition.Unchanged && (_replaced = ReadReplaced()) is null)
+        {
+            End(CallStatus.FailedOnExistingKey);
+            return;
+        }
+
         var highest = Ballot.Max(Ballot.Max(_highestSeen, _ballot), group.State.Floor);
+        foreach (var (_, row) in _replaced?.Rows ?? []) highest = Ballot.Max(highest, row.Promised);
         if (highest.Above(_configuration.Epoch, group.VoterIndex) is not { } ballot)
         {
             End(CallStatus.NoQuorum);
@@ -48,21 +74,44 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         }
 
         _ballot = ballot;
-        Broadcast(pending.Operation.Page!);
+        var keys = _page.Rows.Select(static row => row with { Record = Record.Empty });
+        Broadcast(_page with { Rows = [.. keys] }, _replaced?.Digest());
     }
 
-    private RangeRow WithWriter(RangeRow row) => row with
+    // Returns null if a key has changed, or needs the rules of a single round.
+    private RowPage? ReadReplaced()
     {
-        Record = ConsistentRow.Successor(
-            Record.Empty, row.Record.Siblings[0], _configuration.Voters, _configuration.Voters[0]),
-    };
+        if (Node.View.Clock.IsWrong) return null;
+        var rows = new List<(Key Key, ConsistentRow Row)>(_page.Rows.Length);
+        foreach (var (key, expected) in _page.Rows)
+        {
+            if (Node.Quarantine.Contains(key) || group.Proposer.IsBusyWith(key)
+                || group.Rows.Read(key, out _, mayOmitValue: true) is not { } row
+                || row.Record is not { Intent: null, Changes.IsEmpty: true, Siblings: [{ ExpiresAt: 0 }] }
+                || ConsistentRow.VersionOf(row.Record) != ConsistentRow.VersionOf(expected)) return null;
+            rows.Add((key, row));
+        }
 
-    private void Broadcast(RangeRows page)
+        return new RowPage(rows, IsLast: true);
+    }
+
+    // An accept may be sent again, so its records must not depend on the time. A swap keeps the last-write entries,
+    // from which a client's proposer may yet have to learn that its write was chosen.
+    private RangeRow Proposed(RangeRow row, int index)
+    {
+        var (sibling, voters) = (row.Record.Siblings[0], _configuration.Voters);
+        if (_replaced?.Rows[index].Row.Record is not { } old)
+            return row with { Record = ConsistentRow.Successor(Record.Empty, sibling, voters, voters[0]) };
+        sibling = sibling with { Dot = ConsistentRow.DotOf(_ballot.Value), Timestamp = old.LatestTimestamp + 1 };
+        return row with { Record = ConsistentRow.Successor(old, sibling, voters, writer: null) };
+    }
+
+    private void Broadcast(RangeRows page, UInt128? digest)
     {
         // A second proposer would only preempt this one.
         pending.ReportQueued(Node);
-        _votes = Node.Broadcast(_configuration, new BulkVote(NewRequest(), first, _ballot, page));
-        var timeout = Node.TimeoutFor(_configuration, page.Rows.Sum(static row => (long)row.Record.EstimatedSize));
+        _votes = Node.Broadcast(_configuration, new BulkVote(NewRequest(), first, _ballot, page, digest));
+        var timeout = Node.TimeoutFor(_configuration, _page.Rows.Sum(static row => (long)row.Record.EstimatedSize));
         WakeAt(Instant.Min(pending.Deadline, Node.Now + (timeout * (2 << Math.Min(_timeouts, 4)))));
     }
 

@@ -19,17 +19,23 @@ internal sealed class InFlightBulkWrite(CoordinatingNode node, RequestOrigin ori
 
     private Key First => request.Rows[0].Key;
 
+    /// <summary>Returns the rejection of a bulk write or swap, or null.</summary>
+    public static Outcome? Reject(ClusterView view, List<Key> keys)
+    {
+        var (bucket, partition) = (keys[0].Bucket, view.Ring.PartitionOf(keys[0]));
+        Invariant.Holds(
+            keys.Count <= BulkWriteRequest.MaxRows
+            && keys.TrueForAll(key => key.Bucket == bucket && view.Ring.PartitionOf(key) == partition),
+            "A bulk write has one page of one bucket and partition.");
+        return view.FormatLevel < BulkWriteRequest.Level
+            ? new NotReady($"Bulk writes need protocol level {BulkWriteRequest.Level}.")
+            : null;
+    }
+
     protected override void Begin()
     {
-        var view = Node.View!;
-        Invariant.Holds(
-            request.Rows.Length <= BulkWriteRequest.MaxRows && TableType.Contains(First.Bucket)
-            && request.Rows.All(row =>
-                row.Key.Bucket == First.Bucket && view.Ring.PartitionOf(row.Key) == view.Ring.PartitionOf(First)),
-            "A bulk write has one page of one partition of a table.");
-        Result = view.FormatLevel < BulkWriteRequest.Level
-            ? new NotReady($"Bulk writes need protocol level {BulkWriteRequest.Level}.")
-            : Node.Decode(request.Guard, request.GuardContext, ref _guard);
+        Result = Reject(Node.View!, [.. request.Rows.Select(static row => row.Key)])
+            ?? Node.Decode(request.Guard, request.GuardContext, ref _guard);
         if (Result is null) Prepare();
     }
 

@@ -8,7 +8,7 @@ internal static class FetchPlans
     /// <summary>Returns the one row that a message's step reads, or null.</summary>
     public static (Key Key, bool NeedsValue)? RowOf(Message message) => message switch
     {
-        ConsistentCall { Operation.Kind: not OperationKind.Range } call => (call.Key, true),
+        ConsistentCall { Operation.Kind: not (OperationKind.Range or OperationKind.Bulk) } call => (call.Key, true),
         PaxosRead read => (read.Key, false),
         PaxosAccept accept => (accept.Key, false),
         PaxosPrepare prepare => (prepare.Key, true),
@@ -26,8 +26,9 @@ internal static class FetchPlans
         TermsGet get => Terms(get),
         FindCandidates { Request.IsLocal: true } find when node.View is { } view =>
             Terms(LocalCandidates.RequestFor(find, view)),
-        BulkVote vote when groups.Find(vote.First) is { } group => Rows(
-            ReadLane.Scan, group.Id.Partition, [.. vote.Page.Rows.Select(static row => row.Key)], !vote.IsAccept),
+        ConsistentCall { Operation: { Page: { } page, Condition: WriteCondition.Unchanged } } call
+            when groups.Find(call.Key) is { } group => Bulk(group, page, withValues: false),
+        BulkVote vote when groups.Find(vote.First) is { } group => Bulk(group, vote.Page, !vote.IsAccept),
         OccupancyGet get => Occupancy(get, node, groups),
         TombstoneCheck check => Tombstones(check.Group, check.Tombstones),
         TombstoneRemove remove => Tombstones(remove.Group, remove.Tombstones),
@@ -72,6 +73,9 @@ internal static class FetchPlans
             foreach (var entry in entries.Where(entry => entry.Key.CompareTo(own[^1].Key) > 0))
                 GroupRows.ReadStored(store, group.Partition, entry.Key, mayOmitValue: true);
         });
+
+    private static FetchPlan Bulk(ConsensusGroup group, RangeRows page, bool withValues) =>
+        Rows(ReadLane.Scan, group.Id.Partition, [.. page.Rows.Select(static row => row.Key)], withValues);
 
     private static FetchPlan Tombstones(GroupId group, ImmutableArray<Tombstone> tombstones) =>
         Rows(ReadLane.Scan, group.Partition, [.. tombstones.Select(static row => row.Key)], withValues: false);

@@ -5,7 +5,8 @@ namespace Dynamo.Core;
 /// <param name="First">The first key, which identifies the group.</param>
 /// <param name="Ballot">The ballot.</param>
 /// <param name="Page">The keys, with their records in an accept and with empty ones in a prepare.</param>
-internal sealed record BulkVote(RequestId Id, Key First, Ballot Ballot, RangeRows Page) : Message
+/// <param name="Digest">In the prepare of a swap, the <see cref="RowPage.Digest"/> that a voter must have.</param>
+internal sealed record BulkVote(RequestId Id, Key First, Ballot Ballot, RangeRows Page, UInt128? Digest) : Message
 {
     public bool IsAccept => Page.Rows is [{ Record.IsEmpty: false }, ..];
 }

@@ -27,7 +27,7 @@ internal sealed record ConsistentOperation(
     /// <summary>The range to read.</summary>
     public SortRange? Range { get; init; }
 
-    /// <summary>The rows of a bulk write.</summary>
+    /// <summary>The rows of a bulk write or swap.</summary>
     public RangeRows? Page { get; init; }
 
     /// <summary>The most rows of the range to read.</summary>
@@ -101,7 +101,10 @@ internal enum OperationKind
     /// </summary>
     Clear,
 
-    /// <summary>The prepare of a bulk write, or its accept if the version is a prepared ballot.</summary>
+    /// <summary>
+    /// The prepare of a bulk write, or its accept if the version is a prepared ballot.
+    /// With <see cref="WriteCondition.Unchanged"/> it is a bulk swap, and each row names the version to replace.
+    /// </summary>
     Bulk = 32,
 }
 
