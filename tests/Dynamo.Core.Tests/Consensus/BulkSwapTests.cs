@@ -41,6 +41,33 @@ public sealed class BulkSwapTests
         Assert.Equal(text, c.Read(owners[0], keys[1]));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_write_that_was_chosen_unnoticed_is_still_acknowledged(int writer)
+    {
+        var (c, keys) = Filled(2);
+        var node = c.Cluster.Owners(keys[1])[writer];
+        var write = Write("new", WriteCondition.Unchanged, c.Cluster.Get(node, keys[1]), keys[1]);
+        var accepts = new HashSet<RequestId>();
+        c.Cluster.Wire = (_, to, message) =>
+        {
+            if (message is PaxosAccept accept) accepts.Add(accept.Id);
+            return !(to == node && message is PaxosReply reply && accepts.Contains(reply.Id));
+        };
+        var outcomes = c.Cluster.Begin(node, write);
+        c.Run(0.02);
+
+        // The first owner proposes the swap.
+        var outcome = c.Cluster.Execute(node, Swap(c, keys));
+        Assert.Empty(outcomes);
+        c.Cluster.Wire = static (_, _, _) => true;
+        c.RunUntil(() => outcomes.Count > 0);
+
+        Assert.IsType<Stored>(outcomes[0]);
+        Assert.Equal(writer == 0 ? (false, "new") : (true, "new!"), (outcome is Stored, c.Read(node, keys[1])));
+    }
+
     [Fact]
     public void A_locked_key_keeps_its_intent()
     {

@@ -78,7 +78,8 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         Broadcast(_page with { Rows = [.. keys] }, _replaced?.Digest());
     }
 
-    // Returns null if a key has changed, or needs the rules of a single round.
+    // Returns null if a key has changed, or needs the rules of a single round. A swap replaces this voter's last-write
+    // entries, so none of its rounds may still need one to learn that a write was chosen.
     private RowPage? ReadReplaced()
     {
         if (Node.View.Clock.IsWrong) return null;
@@ -95,15 +96,14 @@ internal sealed class BulkProposer(ConsensusNode node, ConsensusGroup group, Key
         return new RowPage(rows, IsLast: true);
     }
 
-    // An accept may be sent again, so its records must not depend on the time. A swap keeps the last-write entries,
-    // from which a client's proposer may yet have to learn that its write was chosen.
+    // An accept may be sent again, so its records must not depend on the time.
     private RangeRow Proposed(RangeRow row, int index)
     {
         var (sibling, voters) = (row.Record.Siblings[0], _configuration.Voters);
         if (_replaced?.Rows[index].Row.Record is not { } old)
             return row with { Record = ConsistentRow.Successor(Record.Empty, sibling, voters, voters[0]) };
         sibling = sibling with { Dot = ConsistentRow.DotOf(_ballot.Value), Timestamp = old.LatestTimestamp + 1 };
-        return row with { Record = ConsistentRow.Successor(old, sibling, voters, writer: null) };
+        return row with { Record = ConsistentRow.Successor(old, sibling, voters, Node.Voter) };
     }
 
     private void Broadcast(RangeRows page, UInt128? digest)
