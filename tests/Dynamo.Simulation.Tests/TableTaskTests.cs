@@ -10,7 +10,7 @@ namespace Dynamo.Simulation.Tests;
 public class TableTaskTests(ITestOutputHelper output)
 {
     private static readonly Requests Target = new("target");
-    private static readonly SweepLimits Tiny = new(PageSize: 4, SmallTableItems: 8);
+    private static readonly SweepLimits Tiny = new(PageSize: 4, SmallTableItems: 8) { MinSwapItems = 2 };
 
     [Fact]
     [Trait("Speed", "Slow")]

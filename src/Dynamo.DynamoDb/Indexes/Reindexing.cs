@@ -60,7 +60,7 @@ internal static class Reindexing
         {
             var isDone = false;
             var rows = batch.Select(row => (row.Key, ItemRow.Of(old[row.Key].Found), row.Value!));
-            if (batch.Count > 1 && store.CanSplit)
+            if (batch.Count >= store.Limits.MinSwapItems && store.CanSplit)
                 await store.Swaps.Run(
                     async () => isDone = await EntryWrites.ReplaceAll(store, table, rows).ConfigureAwait(false), cancel)
                     .ConfigureAwait(false);

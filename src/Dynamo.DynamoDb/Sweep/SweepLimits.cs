@@ -7,4 +7,7 @@ internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_1
 {
     /// <summary>The age from which an index entry whose write has not arrived is fenced and deleted.</summary>
     public TimeSpan FenceAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The fewest items in a bulk swap. Swaps take turns, so fewer are faster as parallel writes.</summary>
+    public int MinSwapItems { get; init; } = 16;
 }

@@ -55,7 +55,7 @@ internal sealed class TableCluster
     /// <summary>Whether each process starts its sweep.</summary>
     public bool Sweeps { get; init; } = true;
 
-    public SweepLimits Limits { get; init; } = new();
+    public SweepLimits Limits { get; init; } = new() { MinSwapItems = 2 };
 
     public long Now => Simulator.Now;
 

@@ -24,6 +24,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)))
         {
             CorruptItems = new CorruptItems(_time, _warnings.Add),
+            Limits = new SweepLimits { MinSwapItems = 2 },
         };
         _catalog = new Catalog(node.Port, _time);
     }
@@ -46,6 +47,21 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.Equal(["changed", "untouched"], await Indexed(index));
         Assert.Equal(ItemOf("changed", "blue"), StoredItem.Of((await _store.Read(KeyOf("changed")))!)!.Item);
         Assert.False((await _catalog.Describe(_table.Name)).Indexes[0].IsBackfilling);
+    }
+
+    [Theory]
+    [InlineData(15, false)]
+    [InlineData(130, true)]
+    public async Task A_backfill_uses_swaps_only_for_partitions_with_many_items(int items, bool usesSwaps)
+    {
+        await Task.WhenAll(Enumerable.Range(0, items).Select(i => Put($"{i}", "red")));
+        var (index, hasSwapped) = (await AddIndex(), false);
+        BeforeFirst(static request => request is BulkSwapRequest, () => Task.FromResult(hasSwapped = true));
+
+        await new TablePass(new SweepStore(_intercepted.Node), _catalog, _time).Run(_table, default);
+
+        Assert.Equal(usesSwaps, hasSwapped);
+        Assert.Equal(items, (await Indexed(index)).Count());
     }
 
     [Fact]
@@ -367,7 +383,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     private async Task<IEnumerable<string>> Indexed(IndexDefinition index)
     {
-        var page = await Candidates.Find(_store.Node, IndexTerms.RangeOf(_table, index, new Segment(0, 1)), 100, DefaultLimit);
+        var page = await Candidates.Find(_store.Node, IndexTerms.RangeOf(_table, index, new Segment(0, 1)), 200, DefaultLimit);
         return page.Places.Select(place => Candidates.KeyOf(_table, place).NameText.TrimEnd('/')).Order(StringComparer.Ordinal);
     }
 
