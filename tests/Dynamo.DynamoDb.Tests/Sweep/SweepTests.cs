@@ -383,7 +383,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     private async Task<IEnumerable<string>> Indexed(IndexDefinition index)
     {
-        var page = await Candidates.Find(_store.Node, IndexTerms.RangeOf(_table, index, new Segment(0, 1)), 200, DefaultLimit);
+        var page = await Candidates.Find(
+            _store.Node, IndexTerms.RangeOf(_table, index, new Segment(0, 1)), 200, DefaultLimit);
         return page.Places.Select(place => Candidates.KeyOf(_table, place).NameText.TrimEnd('/')).Order(StringComparer.Ordinal);
     }
 
