@@ -38,6 +38,9 @@ public sealed record DynamoActorOptions
     /// <summary>Whether traces include keys as well as buckets; off by default, as keys may be personal data.</summary>
     public bool TraceKeys { get; init; }
 
+    /// <summary>The table layer's receivers of messages and observations, which must not block, or null.</summary>
+    internal (Action<NodeId, Message> OnMessage, Action<Observation, ClusterView?> OnObserved)? Listener { get; init; }
+
     /// <summary>Returns a summary. The default of a record would print the cluster key.</summary>
     public override string ToString() =>
         $"{nameof(DynamoActorOptions)} {{ Self = {Self}, Cluster = {Founding.ClusterName} }}";

@@ -77,6 +77,7 @@ internal sealed class EmbeddedNode : IDisposable
             Telemetry.Say(new NodeEvent(EventLevel.Info, EventNames.StoreReplayed, "dynamo.store", summary, ("node", self)));
         Telemetry.SendToPeer = (to, message) => network.Send(self, to, message);
         Summaries = new SummaryCollector(self, Telemetry.Summarize, Telemetry.SendToPeer);
+        TableMailbox = new(TimeProvider.System, DynamoDb.TableRuntime.NextUInt64(), Telemetry.SendToPeer);
         _thread = new Thread(Run) { Name = $"dynamo {self}", IsBackground = true };
         Post(now => _node.Start(now, _effects));
         // Messages queue in the inbox from now on, so nodes that are created together miss no initial messages.
@@ -86,6 +87,8 @@ internal sealed class EmbeddedNode : IDisposable
     public NodeId Self { get; }
 
     public NodeTelemetry Telemetry { get; }
+
+    public DynamoDb.TableMailbox TableMailbox { get; }
 
     public SummaryCollector Summaries { get; }
 
@@ -121,8 +124,9 @@ internal sealed class EmbeddedNode : IDisposable
     public void Deliver(NodeId from, Message message)
     {
         if (message is SummaryGet or SummaryGetReply or EncryptionGet or EncryptionGetReply) Summaries.OnMessage(from, message);
-        else if (message is CatalogInvalidate or CatalogInvalidateReply or ClientsActive or TopGet or TopGetReply)
-            Telemetry.OnMessage(from, message);
+        else if (message is CatalogInvalidate or CatalogInvalidateReply or ClientsActive)
+            TableMailbox.OnMessage(from, message);
+        else if (message is TopGet or TopGetReply) Telemetry.TopCollector.OnMessage(from, message);
         else Post(now => _node.OnMessage(from, message, now, _effects));
     }
 
@@ -385,6 +389,7 @@ internal sealed class EmbeddedNode : IDisposable
                     break;
                 case Effect.Observe observe:
                     Telemetry.Observe(observe.Observation);
+                    TableMailbox.OnObserved(observe.Observation, _reportedView);
                     break;
             }
         }

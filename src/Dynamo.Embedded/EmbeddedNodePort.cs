@@ -16,7 +16,7 @@ namespace Dynamo.Embedded;
 /// <param name="region">The cluster's region, for the ARNs in its status.</param>
 internal sealed class EmbeddedNodePort(
     NodeId self, Founding founding, Func<NodeId, string> urlOf, Func<NodeId, Task<string?>> startJoiningNode,
-    string region) : IInternalNodePort, IBackupPort
+    string region) : IInternalNodePort, IBackupPort, DynamoDb.ITablePort
 {
     private volatile EmbeddedNode? _node;
     private volatile Ring _lastRing = founding.ToRing();
@@ -32,6 +32,8 @@ internal sealed class EmbeddedNodePort(
     public ClusterView? View => _node?.View;
 
     public NodeTelemetry? Telemetry => _node?.Telemetry;
+
+    public DynamoDb.TableMailbox? TableMailbox => _node?.TableMailbox;
 
     public ITableApi? TableApi { get; set; }
 

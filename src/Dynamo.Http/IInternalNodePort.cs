@@ -16,9 +16,6 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The node's telemetry; null while it is down.</summary>
     NodeTelemetry? Telemetry => null;
 
-    /// <summary>The node's mailbox for messages about tables; null while it is down.</summary>
-    TableMailbox? TableMailbox => Telemetry?.TableMailbox;
-
     /// <summary>The node's DynamoDB API; null until it has started.</summary>
     ITableApi? TableApi => null;
 
@@ -44,8 +41,6 @@ internal static class NodePortExtensions
     public static ClusterView? View(this INodePort node) => (node as IInternalNodePort)?.View;
 
     public static NodeTelemetry? Telemetry(this INodePort node) => (node as IInternalNodePort)?.Telemetry;
-
-    public static TableMailbox? TableMailbox(this INodePort node) => (node as IInternalNodePort)?.TableMailbox;
 
     public static ITableApi? TableApi(this INodePort node) => (node as IInternalNodePort)?.TableApi;
 

@@ -131,6 +131,10 @@ public sealed class HostedNode : IAsyncDisposable
         _storage.Dispose();
     }
 
+    // Like the catalog's cache, it outlives restarts of the actors.
+    private TableMailbox Mail => field ??= new(
+        TimeProvider.System, TableRuntime.NextUInt64(), (to, message) => Actors?.Telemetry.SendToPeer(to, message));
+
     private async Task Start()
     {
         await _storage.Open().ConfigureAwait(false);
@@ -139,7 +143,7 @@ public sealed class HostedNode : IAsyncDisposable
         Actors = await StartActors().ConfigureAwait(false);
         _storage.LogTo(logged => Actors.Say(logged));
         var warmUp = new WarmUp(Actors, _backupJob, _config);
-        var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay };
+        var port = new NodePort(Actors, _backupJob) { WarmUp = warmUp, Shutdown = _shutdownDelay, TableMailbox = Mail };
         _warmUp = Task.Run(() => warmUp.Run(_stopping.Token));
         TableSummaries.Attach(Actors.Telemetry, port, _config.Region.Name);
         var options = new HttpOptions
@@ -233,7 +237,8 @@ public sealed class HostedNode : IAsyncDisposable
     {
         _system = _config.Akka.CreateSystem(_config.Hocon);
         if (_log is { } log) _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new LogForwarder(log)), "dynamo-log"), typeof(LogEvent));
-        var started = await DynamoSystem.StartAsync(_system, _config.Node, _storage.Engine, _restoreSource).ConfigureAwait(false);
+        var options = _config.Node with { Listener = (Mail.OnMessage, Mail.OnObserved) };
+        var started = await DynamoSystem.StartAsync(_system, options, _storage.Engine, _restoreSource).ConfigureAwait(false);
         if (_restoreSource is not null) _ = started.Restored.ContinueWith(_ => DiscardRestoreSource(), TaskScheduler.Default);
         return started;
     }

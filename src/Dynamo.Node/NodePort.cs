@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Dynamo.Actors;
 using Dynamo.Core;
+using Dynamo.DynamoDb;
 using Dynamo.Http;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
@@ -8,7 +9,7 @@ using Dynamo.Telemetry;
 namespace Dynamo.Node;
 
 /// <summary>Adapts the node's actors for the HTTP layer, and outlives restarts of the actor system.</summary>
-internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort
+internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort, ITablePort
 {
     private volatile DynamoSystem _node = initial;
 
@@ -21,6 +22,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     /// <summary>The first phase of a stop, during which the node is not ready.</summary>
     public ShutdownDelay? Shutdown { get; init; }
 
+    public TableMailbox? TableMailbox { get; init; }
     public ITableApi? TableApi { get; set; }
     public bool IsStopping => Shutdown is { HasBegun: true };
     public NodeId Self => _node.Self;

@@ -69,7 +69,7 @@ internal class EntryMutant(Prng random) : TableMutant
     protected virtual async Task Collect(Step step)
     {
         _isCollecting.Value = true;
-        await StaleEntries.Collect(step.Process.Service.Items.Background, step.Table, step.Entry!, fences: true)
+        await StaleEntries.Collect(step.Process.Service.Store, step.Table, step.Entry!, fences: true)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using Dynamo.Http;
+using Dynamo.DynamoDb;
 
 namespace Dynamo.Simulation.Tables;
 

@@ -66,6 +66,7 @@ public static class EventNames
     public const string RehearsalFailed = "rehearsal_failed";
     /// <summary>The background work for DynamoDB tables has failed, and will be retried.</summary>
     public const string SweepFailed = "sweep_failed";
+    public const string SweepRecovered = "sweep_recovered";
     /// <summary>A client has requested an administrative action.</summary>
     public const string AdminAction = "admin_action";
     /// <summary>A request was rejected for its credentials or permissions.</summary>

@@ -50,8 +50,6 @@ public sealed class NodeTelemetry : IDisposable
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
         Tables = new TableDirectory(options.Time, _dynamoDbCalls);
-        TableMailbox = new TableMailbox(
-            options.Time, (ulong)Random.Shared.NextInt64(), (to, message) => SendToPeer(to, message));
         Audit = new AuditLog(Node, options.Time, Say);
         Top = new TopRecorder(Node, options.Time);
         TopCollector = new TopCollector(self, Top, (to, message) => SendToPeer(to, message));
@@ -91,9 +89,6 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>The cluster's DynamoDB tables.</summary>
     internal TableDirectory Tables { get; }
 
-    /// <inheritdoc cref="Telemetry.TableMailbox"/>
-    internal TableMailbox TableMailbox { get; }
-
     internal AuditLog Audit { get; }
 
     internal TopRecorder Top { get; }
@@ -102,13 +97,6 @@ public sealed class NodeTelemetry : IDisposable
 
     /// <summary>The function that sends a message to another node, set by the runtime.</summary>
     internal Action<NodeId, Message> SendToPeer { get; set; } = static (_, _) => { };
-
-    /// <summary>Handles a message about tables or the busiest keys without blocking, and ignores others.</summary>
-    internal void OnMessage(NodeId from, Message message)
-    {
-        TableMailbox.OnMessage(from, message);
-        TopCollector.OnMessage(from, message);
-    }
 
     /// <summary>Records an observation in the metrics and traces, and logs it if it concerns an operator.</summary>
     public void Observe(Observation observation)
@@ -126,14 +114,8 @@ public sealed class NodeTelemetry : IDisposable
             return;
         }
 
-        if (observation is Observation.TableGroupForced) TableMailbox.OnGroupForced();
         lock (_lock) _counters.Count(observation);
-        if (observation is Observation.RequestEnded ended)
-        {
-            NodeMeter.RecordRequest(this, ended);
-            TableMailbox.Clients.OnRequestEnded(_view);
-        }
-
+        if (observation is Observation.RequestEnded ended) NodeMeter.RecordRequest(this, ended);
         _traces.Observe(observation);
         if (_options.Log is null || !EventWatch.MayLog(observation)) return;
         lock (_eventsLock) _events.On(observation);

@@ -88,7 +88,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Returns the <c>X-Amz-Target</c> of an operation, which need not exist.</summary>
     public static string TargetOf(string operation) =>
-        ApiOperation.All.FirstOrDefault(known => known.Name == operation)?.Target ?? "DynamoDB_20120810." + operation;
+        ApiOperations.All.FirstOrDefault(known => known.Name == operation)?.Target ?? "DynamoDB_20120810." + operation;
 
     public async ValueTask DisposeAsync()
     {

@@ -88,7 +88,7 @@ public class IndexLossTests
         await t.Cluster.Delay(50 * Second);
 
         // A large or idle table has hours between its routine passes.
-        var store = t.Service.Items.Background;
+        var store = t.Service.Store;
         var postponed = await store.ReadState(id) with { DueAt = t.Service.Time.GetUtcNow().AddHours(6) };
         Assert.NotNull(await store.WriteState(id, postponed));
         await t.Cluster.Delay(Second);

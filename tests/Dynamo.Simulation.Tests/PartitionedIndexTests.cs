@@ -141,7 +141,7 @@ public class PartitionedIndexTests(ITestOutputHelper output)
     public void An_accepted_loss_replaces_the_entries() => Run(Of(3), async t =>
     {
         await t.Fill(6, indexKind: IndexKinds.Partitioned);
-        var store = t.Service.Items.Background;
+        var store = t.Service.Store;
         foreach (var key in await Keys(t, (await Describe(t)).Builds.Single().BucketId))
             await store.CompareAndSet(key, (await store.Read(key))!.Context, null);
         await t.Cluster.Delay(Second);
@@ -175,5 +175,5 @@ public class PartitionedIndexTests(ITestOutputHelper output)
     }
 
     private static async Task<Key[]> Keys(QuietTables t, string id) =>
-        [.. (await t.Service.Items.Background.Scan(TableType.BucketOf(id), default)).Items.Select(row => row.Key)];
+        [.. (await t.Service.Store.Scan(TableType.BucketOf(id), default)).Items.Select(row => row.Key)];
 }

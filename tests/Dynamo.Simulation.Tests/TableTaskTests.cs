@@ -58,7 +58,7 @@ public class TableTaskTests(ITestOutputHelper output)
             Assert.Equal(table.Id, (await t.Service.Catalog.Describe(table.Name)).Id);
             var (query, step) = kind == "restore" ? (Target.Scan(), 1L) : (Source.QueryIndex("even"), 2L);
             Assert.Equal(Enumerable.Range(1, 600 / (int)step).Select(n => n * step), await t.Values(query));
-            return await t.Until(async () => (await TableStatistics.Read(t.Service.Node, table)).ItemCount == 600);
+            return await t.Until(async () => (await t.Service.Store.TryReadStatistics(table))?.ItemCount == 600);
         }, Tiny);
 
     [Theory]
@@ -73,7 +73,7 @@ public class TableTaskTests(ITestOutputHelper output)
             Assert.Equal(level == BulkWriteRequest.Level, votes > 0);
             Assert.Equal(await t.Values(Source.Scan()), await t.Values(Target.Scan()));
 
-            var (store, catalog) = (new SweepStore(t.Service.Node), t.Service.Catalog);
+            var (store, catalog) = (t.Service.Store, t.Service.Catalog);
             var (backup, restored) = ((await catalog.ListArchive())[0], await catalog.Describe(Target.TableName));
             var lost = (await store.Scan(backup.Bucket, default)).Items[30];
             await store.CompareAndSet(lost.Key, lost.Found.Context, null);
@@ -120,7 +120,7 @@ public class TableTaskTests(ITestOutputHelper output)
     }
 
     private static async Task<TaskSummary?> Summary(QuietTables t, string kind) =>
-        (await TaskSummaries.Read(t.Service.Node, [], t.Service.Time)).FirstOrDefault(task => task.Kind == kind);
+        (await TaskSummaries.Read(t.Service.Store, [])).FirstOrDefault(task => task.Kind == kind);
 
     private static async Task BeginRestore(QuietTables t)
     {

@@ -64,7 +64,8 @@ internal sealed class NodeWiring : IMailboxes
     public void OnTelemetryMessage(NodeId from, Message message)
     {
         Summaries.OnMessage(from, message);
-        Telemetry.OnMessage(from, message);
+        Telemetry.TopCollector.OnMessage(from, message);
+        Options.Listener?.OnMessage(from, message);
     }
 
     /// <summary>The watch service, and the replicas' reports that it has yet to handle.</summary>
@@ -106,6 +107,7 @@ internal sealed class NodeWiring : IMailboxes
     public void Observe(Observation observation)
     {
         Telemetry.Observe(observation);
+        Options.Listener?.OnObserved(observation, State.View);
         NodeMachines.OnObserved(observation, this);
     }
 

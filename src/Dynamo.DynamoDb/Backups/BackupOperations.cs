@@ -54,7 +54,7 @@ internal static class BackupOperations
             : throw InUse(backup, "a table is being restored from it")).ConfigureAwait(false)
             ?? throw InUse(backup, "it is being created");
         if (backup.Filling is { } job) await CopySource.Release(call.Catalog, job).ConfigureAwait(false);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         new BackupDescription(call.Response, backup) { IsDeleted = true }.Write();
     }
 
@@ -65,11 +65,11 @@ internal static class BackupOperations
     {
         var arn = request.RequiredString("BackupArn", MinArnLength, MaxArnLength);
         request.ThrowIfInvalid();
-        if (TableDefinition.SplitArn(arn[..^suffix.Length], "backup") is not (var tableArn, { Length: < 64 } id))
+        if (RequestReader.SplitArn(arn[..^suffix.Length], "backup") is not (var tableArn, { Length: < 64 } id))
             throw ApiException.Validation("Invalid Backup ARN");
         var table = request.TableNameOf(tableArn, "backupArn");
         request.ThrowIfInvalid();
-        return Catalog.ArchiveKey(table, id);
+        return ArchiveEntry.KeyOf(table, id);
     }
 
     public static async Task<TableDefinition> Find(ApiCall call, Key key) =>

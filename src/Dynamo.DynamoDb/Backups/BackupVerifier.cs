@@ -27,8 +27,7 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
         var isSuspect = Generation != job.Generation;
         var damage = Entry.Damage;
         if (damage is null && isSuspect
-            && await ItemTally.TryReadBriefly(service.Node, backup.Bucket, service.Time).ConfigureAwait(false)
-                is { } items)
+            && await ItemTally.TryReadBriefly(service.Store, backup.Bucket).ConfigureAwait(false) is { } items)
             damage = await Verify(items, job.Generation).ConfigureAwait(false);
         if (damage is not null) throw ApiException.Validation($"Nothing was restored, because {Explain(damage)}.");
         return Entry.Digest is null && (isSuspect || !Entry.IsDeletedTable)
@@ -53,16 +52,14 @@ internal sealed class BackupVerifier(DynamoDbService service, TableDefinition ba
         + $"Restore the backup ARN {backup.BackupArn}{SalvageSuffix} to get the items that remain";
 
     /// <summary>Stores the count and digest of a deleted table, unless they are current or a loss came first.</summary>
-    public async Task Count(SweepStore store, CancellationToken cancel)
+    public async Task Count(CancellationToken cancel)
     {
         var extent = await service.Histories.LogOf(backup).Drain().ConfigureAwait(false);
         var pages = TableLog.PagesOf(extent);
         if (extent.Generation != Generation || (Entry.Digest is not null && Entry.LogPages == pages)) return;
-        await SweepClaim.Run(store, SweepStore.ClaimKey("count", backup.Id), async claim =>
+        await SweepClaim.Run(service.Store, SweepStore.ClaimKey("count", backup.Id), async claim =>
         {
-            var pace = new SweepPace(store, service.Time, SweepPace.Prompt);
-            var items = await ItemTally.Read(cursor => store.Scan(backup.Bucket, cursor), async () =>
-                !await pace.EndPage(cancel).ConfigureAwait(false) || await claim.Renew().ConfigureAwait(false))
+            var items = await ItemTally.Read(service.Store, backup.Bucket, () => claim.EndPage(cancel))
                 .ConfigureAwait(false);
             if (items is null || await service.Histories.ReadGeneration(backup).ConfigureAwait(false) != Generation)
                 return;

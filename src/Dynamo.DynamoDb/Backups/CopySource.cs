@@ -28,7 +28,7 @@ internal static class CopySource
         {
             var created = await create(await call.Service.Histories.Renew(held).ConfigureAwait(false), hold.Id)
                 .ConfigureAwait(false);
-            call.Sweeper.Wake();
+            call.Jobs.Wake();
             return created;
         }
         catch (ApiException error) when (error.Status != 500 && sharedId is null)

@@ -136,5 +136,5 @@ internal sealed class LogUndo(
         await persist(async () => await log.Read(shard, first, end - first).ConfigureAwait(false)).ConfigureAwait(false)
             is LogSlice { Pages.IsEmpty: false } slice
             ? slice.Pages
-            : throw new CopyImpossibleException($"a part of the history of the table {source.Name} is gone");
+            : throw new TaskAbandonedException($"a part of the history of the table {source.Name} is gone");
 }

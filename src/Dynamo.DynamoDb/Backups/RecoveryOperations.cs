@@ -24,7 +24,7 @@ internal static class RecoveryOperations
             table = await call.Catalog.Update(name, static current => WithDays(current, 0)).ConfigureAwait(false);
         }
 
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         await WriteDescription(call, table).ConfigureAwait(false);
     }
 

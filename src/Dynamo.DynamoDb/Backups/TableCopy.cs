@@ -23,12 +23,11 @@ internal sealed class TableCopy
     private readonly CancellationToken _cancel;
     private TaskState _state;
 
-    private TableCopy(
-        DynamoDbService service, SweepStore store, SweepClaim? claim, TableDefinition target, CancellationToken cancel)
+    private TableCopy(DynamoDbService service, SweepClaim? claim, TableDefinition target, CancellationToken cancel)
     {
-        (_service, _store, _claim, _target, _cancel) = (service, store, claim, target, cancel);
-        _pace = new SweepPace(store, service.Time, SweepPace.Prompt);
-        _task = new StoredTask(store, target.Id, service.Time);
+        (_service, _store, _claim, _target, _cancel) = (service, service.Store, claim, target, cancel);
+        _pace = new SweepPace(_store, SweepPace.Prompt);
+        _task = new StoredTask(_store, target.Id);
         _state = new TaskState(TaskKinds.OfCopy(target), target.Name, Job.Id);
     }
 
@@ -41,18 +40,17 @@ internal sealed class TableCopy
     private bool IsStored => !_state.Context.IsEmpty;
 
     /// <summary>Runs an attempt, or joins the work of other nodes.</summary>
-    /// <exception cref="CopyImpossibleException">The source lacks data, so the target has been deleted.</exception>
-    public static async Task Run(
-        DynamoDbService service, SweepStore store, TableDefinition listed, CancellationToken cancel)
+    /// <exception cref="TaskAbandonedException">The source lacks data, so the target has been deleted.</exception>
+    public static async Task Run(DynamoDbService service, TableDefinition listed, CancellationToken cancel)
     {
         for (var continues = true; continues;)
         {
             continues = false;
-            var helper = new TableCopy(service, store, claim: null, listed, cancel);
+            var helper = new TableCopy(service, claim: null, listed, cancel);
             var joined = await helper.ReadState().ConfigureAwait(false);
             TaskTotals? totals = null;
             if (joined?.Scan is not null && (totals = await helper.Join(joined).ConfigureAwait(false)) is null) return;
-            await SweepClaim.Run(store, SweepStore.ClaimKey(Name, helper.Job.Id), async claim =>
+            await SweepClaim.Run(service.Store, SweepStore.ClaimKey(Name, helper.Job.Id), async claim =>
             {
                 var state = await helper.ReadState().ConfigureAwait(false);
                 continues = state?.Scan?.Id != joined?.Scan?.Id;
@@ -61,7 +59,7 @@ internal sealed class TableCopy
                 if ((state is null ? await Begin(service.Catalog, read).ConfigureAwait(false) : read) is not { } target)
                     return;
                 listed = target;
-                continues = await new TableCopy(service, store, claim, target, cancel).Lead(state, totals)
+                continues = await new TableCopy(service, claim, target, cancel).Lead(state, totals)
                     .ConfigureAwait(false);
             }).ConfigureAwait(false);
         }
@@ -124,14 +122,14 @@ internal sealed class TableCopy
             var current = await Catalog.Read(_target.StoredKey).ConfigureAwait(false);
             if (current is { IsDeleting: false } && current.Filling?.Id == Job.Id) return false;
         }
-        catch (CopyImpossibleException)
+        catch (TaskAbandonedException)
         {
             await Discard().ConfigureAwait(false);
             throw;
         }
 
         await CopySource.Release(Catalog, Job).ConfigureAwait(false);
-        _service.Sweeper.Wake();
+        _service.Jobs.Wake();
         await _task.End(await ReadState().ConfigureAwait(false), _cancel).ConfigureAwait(false);
         return false;
     }
@@ -245,7 +243,7 @@ internal sealed class TableCopy
     {
         var verifier = new BackupVerifier(_service, backup);
         if (await Persist(() => verifier.Verify(scanned, Job.Generation)).ConfigureAwait(false) is { } damage)
-            throw new CopyImpossibleException(verifier.Explain(damage));
+            throw new TaskAbandonedException(verifier.Explain(damage));
     }
 
     // While the hold, the generation and the log's epoch last, no item is purged or lost, and every change is captured.
@@ -255,7 +253,7 @@ internal sealed class TableCopy
         && await Persist(() => _service.Histories.ReadGeneration(source)).ConfigureAwait(false) == Job.Generation
         && (Job.From is not { } from || (source.History?.Log, source.History?.Epoch) == (from.Log, from.Epoch))
             ? source
-            : throw new CopyImpossibleException(
+            : throw new TaskAbandonedException(
                 $"the table {Job.SourceName} or its history has been replaced, or a loss was accepted");
 
     private async Task Discard()
@@ -300,6 +298,3 @@ internal sealed class TableCopy
         }
     }
 }
-
-/// <summary>The failure of a backup or restore that no further attempt can complete.</summary>
-internal sealed class CopyImpossibleException(string reason) : Exception($"It was abandoned, because {reason}.");

@@ -14,7 +14,7 @@ internal static class LegacyParameters
     public static Projection? ReadProjection(JsonElement request)
     {
         if (JsonInput.Member(request, "AttributesToGet") is not { } list) return null;
-        CheckCount("AttributesToGet", RequestReader.Expect(list, JsonValueKind.Array).GetArrayLength());
+        CheckCount("AttributesToGet", JsonInput.Expect(list, JsonValueKind.Array).GetArrayLength());
         var paths = new PathTree();
         foreach (var element in JsonInput.Elements(list))
         {
@@ -49,7 +49,7 @@ internal static class LegacyParameters
     {
         var entries = new OrderedDictionary<string, JsonElement>();
         if (JsonInput.Member(request, parameter) is not { } map) return entries;
-        CheckCount(parameter, RequestReader.Expect(map, JsonValueKind.Object).GetPropertyCount());
+        CheckCount(parameter, JsonInput.Expect(map, JsonValueKind.Object).GetPropertyCount());
         foreach (var member in JsonInput.Members(map))
         {
             if (member.Value.ValueKind != JsonValueKind.Null) entries[CheckName(member.Name)] = member.Value;

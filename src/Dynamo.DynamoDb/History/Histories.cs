@@ -10,10 +10,9 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     private const int MaxParallelReads = 32;
 
     /// <summary>Returns the disk space of each table name's logs and backups, before replication.</summary>
-    public static async Task<IReadOnlyList<HistorySize>> ReadSizes(
-        INodePort node, Catalog catalog, IEnumerable<TableDefinition> tables)
+    public static async Task<IReadOnlyList<HistorySize>> ReadSizes(Catalog catalog, IEnumerable<TableDefinition> tables)
     {
-        var store = new SweepStore(node);
+        var store = catalog.Store;
         var all = tables.Where(static table => table.History is not null)
             .Concat(await catalog.ListArchive().ConfigureAwait(false));
         List<HistorySize> sizes = [];
@@ -112,17 +111,8 @@ internal sealed class Histories(SweepStore store, Catalog catalog, TimeProvider 
     /// Works like <see cref="Renew(TableDefinition)"/>, but returns the definition as it is after a failure.
     /// </summary>
     /// <remarks>The generation is in another partition, whose failure must not hide the definition.</remarks>
-    public async Task<TableDefinition> TryRenew(TableDefinition table)
-    {
-        try
-        {
-            return await Renew(table).ConfigureAwait(false);
-        }
-        catch (ApiException)
-        {
-            return table;
-        }
-    }
+    public async Task<TableDefinition> TryRenew(TableDefinition table) =>
+        await ApiException.OrNull(Renew(table)).ConfigureAwait(false) ?? table;
 
     /// <inheritdoc cref="Renew(TableDefinition)"/>
     /// <param name="table">The table.</param>

@@ -44,13 +44,13 @@ internal sealed class EntryCandidates(ApiCall call, TableDefinition table, Index
     {
         foreach (var (entry, found) in _page)
         {
-            if (!entry.Place.Equals(place) || !StaleEntries.IsOld(found, call.Sweeper.Limits, call.Time)) continue;
+            if (!entry.Place.Equals(place) || !StaleEntries.IsOld(found, call.Store.Limits, call.Time)) continue;
             if (_collections++ < MaxCollections) _ = Collect(entry);
         }
     }
 
     private async Task Collect(IndexEntry entry) =>
-        await StaleEntries.Collect(call.Items.Background, table, entry, fences: true)
+        await StaleEntries.Collect(call.Store, table, entry, fences: true)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // Writers stop keeping entries only after no valid definition has the build as ready.

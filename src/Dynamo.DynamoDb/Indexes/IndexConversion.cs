@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// A build's bucket is listed for purging before it is used. It is therefore purged however the build leaves the
 /// definition, and not before.
 /// </remarks>
-internal sealed class IndexConversion(DynamoDbService service)
+internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing the table", slots: 4)
 {
     private const int IdGap = 1024;
 
@@ -20,6 +20,17 @@ internal sealed class IndexConversion(DynamoDbService service)
         index.InitialKind is not null || WantsBuild(table, index) != index.Build is not null
         || (index.Build is { } build
             && (build.State == BuildState.Draining || build.Generation != (generation ?? build.Generation))));
+
+    /// <summary>Works like <see cref="IsDue"/>, but includes a table that a loss may have damaged.</summary>
+    public bool IsPending(TableDefinition table, long? generation) => IsDue(table, generation)
+        || (generation is not null && (!Catalog.Losses.IsIntact(table) || Catalog.Losses.MissingIn(table) is not null));
+
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
+    {
+        var generation = poll.Tables.Count == 0 ? null : await poll.Generation().ConfigureAwait(false);
+        return poll.Serving.Where(table => IsPending(table, generation))
+            .Select(table => JobStep.Of(TaskKinds.Backfill, table.Id, table.Name, () => Run(table)));
+    }
 
     /// <summary>Stores a new table, whose builds are complete because it has no items, and returns it.</summary>
     public async Task<TableDefinition> Create(TableDefinition table)
@@ -51,7 +62,7 @@ internal sealed class IndexConversion(DynamoDbService service)
             if (TableCodec.Encode(next).Equals(before)) return;
             await Catalog.TryChange(table, current => TableCodec.Encode(current).Equals(before) ? next : current)
                 .ConfigureAwait(false);
-            service.Sweeper.Wake();
+            service.Jobs.Wake();
         }
     }
 
@@ -98,7 +109,7 @@ internal sealed class IndexConversion(DynamoDbService service)
     // After a loss, the sweep may have finished passes for ids that the definition has forgotten.
     private async Task<TableDefinition> SkipUsedIds(TableDefinition table)
     {
-        var state = await service.Items.Background.ReadState(table.Id).ConfigureAwait(false);
+        var state = await service.Store.ReadState(table.Id).ConfigureAwait(false);
         return table with { LastIndexId = Math.Max(table.LastIndexId, state.LastIndexId) };
     }
 

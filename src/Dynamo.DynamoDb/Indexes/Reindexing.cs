@@ -28,8 +28,8 @@ internal static class Reindexing
         {
             current = await call.Catalog.TryGet(used.Name).ConfigureAwait(false);
             if (current?.Id != used.Id || current.LastIndexId <= used.LastIndexId) return;
-            if (await call.Items.Background.Read(key).ConfigureAwait(false) is { } found)
-                await Correct(call.Items.Background, current, new KeyedValue(key, found)).ConfigureAwait(false);
+            if (await call.Store.Read(key).ConfigureAwait(false) is { } found)
+                await Correct(call.Store, current, new KeyedValue(key, found)).ConfigureAwait(false);
         }
     }
 

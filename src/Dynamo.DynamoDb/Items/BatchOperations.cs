@@ -153,7 +153,7 @@ internal static class BatchOperations
         int[] counts =
         [
             .. tables.EnumerateObject()
-                .Select(static table => RequestReader.Expect(table.Value, JsonValueKind.Array).GetArrayLength()),
+                .Select(static table => JsonInput.Expect(table.Value, JsonValueKind.Array).GetArrayLength()),
         ];
         if (counts.Any(static count => count is 0 or > MaxWrites))
             request.AddViolation("requestItems", RequestReader.Show(tables), "Map value must satisfy constraint: "

@@ -51,7 +51,7 @@ internal readonly struct CollectionMetrics(bool isRequested)
     // The write has been applied, so statistics that cannot be read must not fail the call.
     private static async Task<long> MaxGigabytes(ApiCall call, TableDefinition table)
     {
-        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false) ?? new();
+        var statistics = await call.Store.TryReadStatistics(table).ConfigureAwait(false) ?? new();
         var indexes = table.Indexes.Where(static index => index.IsLocal);
         return ((statistics.SizeBytes + indexes.Sum(index => statistics.Of(index).SizeBytes)) / BytesPerGigabyte) + 1;
     }

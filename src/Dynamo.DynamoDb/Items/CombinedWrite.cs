@@ -132,7 +132,7 @@ internal sealed class CombinedWrite(ItemQueue queue, PendingWrite first)
             return Attempt.Split;
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;
 
-        var entries = new EntryWrites(call.Items.Background);
+        var entries = new EntryWrites(call.Store);
         var value = entries.Add(table, _key, old, change.Encode());
         await entries.Put(call).ConfigureAwait(false);
         if (!ItemStore.HasTimeToWrite(call)) return Attempt.Retry;

@@ -20,7 +20,7 @@ internal static class ImportedWrite
             Item? old = null;
             if (write.Version != 0)
             {
-                var found = await new SweepStore(service.Node).Read(write.Key).ConfigureAwait(false);
+                var found = await service.Store.Read(write.Key).ConfigureAwait(false);
                 if (found?.Siblings[0].Dot.Counter != write.Version) return new ConditionFailed(found is not null);
                 old = ItemRow.Of(found).Item;
             }

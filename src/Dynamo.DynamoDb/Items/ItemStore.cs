@@ -12,14 +12,11 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
 
     private readonly ItemQueue _queue = new(time);
 
-    /// <summary>The store for the further requests that calls cause, such as those for index entries.</summary>
-    public SweepStore Background { get; } = new(node) { Time = time };
-
     /// <summary>Reads an item linearizably. Returns null if it does not exist.</summary>
     public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(
         await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false));
 
-    /// <summary>Reads an item's key for a write; see <see cref="TableDefinition.NeedsExactWrites"/>.</summary>
+    /// <summary>Reads an item's key for a write, which may need its exact version.</summary>
     public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(await node
         .Execute(new GetRequest(key, new GetOptions { Timeout = timeout }) { NamesTombstone = isExact })
         .ConfigureAwait(false));

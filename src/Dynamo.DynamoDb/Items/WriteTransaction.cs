@@ -82,7 +82,7 @@ internal sealed class WriteTransaction(ApiCall call, ItemWrite[] writes, Idempot
             return new Attempt.Rejected(error);
         }
 
-        var entries = new EntryWrites(call.Items.Background);
+        var entries = new EntryWrites(call.Store);
         var actions = changes.Select((change, i) => ActionOf(i, old[i], change, entries)).ToList();
         await entries.Put(call).ConfigureAwait(false);
         var commit = new CommitRequest([.. token is null ? actions : actions.Append(token.Commit(seen))])

@@ -95,7 +95,7 @@ internal sealed class SelectPage
     {
         var source = _target.Open(_call, _request.IsConsistent, _budget);
         var keys = read is null ? null : _plan.SelectionOf(read);
-        _call.Usage?.OnPage(_target, keys);
+        _call.Usage?.OnPage(_target.Table, _target.Index, keys);
         var items = keys is null
             ? source.Scan(Segment.Of(null, null), _next.After, _budget.Remaining)
             : source.Query(keys, _plan.IsDescending, _next.After, _budget.Remaining);

@@ -74,7 +74,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     public async Task Serve(HttpContext http, Grant? grant)
     {
         var target = http.Request.Headers["X-Amz-Target"].ToString();
-        var operation = ApiOperation.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
+        var operation = ApiOperations.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
         var telemetry = new CallTelemetry(service, http, operation);
         var requestId = $"{_requestIdPrefix}{Interlocked.Increment(ref _requests):X16}";
         using var response = new ResponseBody();

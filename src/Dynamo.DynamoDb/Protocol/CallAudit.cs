@@ -28,14 +28,14 @@ internal static class CallAudit
     // Returns null for the routine calls between regions. A denied call has not been parsed yet.
     private static (string Action, string Target)? Describe(ApiOperation operation, byte[] body)
     {
-        if (operation.IsBetweenRegions && operation.Name is not ("Join" or "Forward")) return null;
+        if (operation.IsBetweenRegions() && operation.Name is not ("Join" or "Forward")) return null;
         try
         {
             using var json = RequestJson.Parse(body);
             var target = HttpAudit.TargetIn(json.RootElement, Members);
             if (operation.Name != "Forward") return (operation.Name, target);
             var name = new RequestReader(json.RootElement).Structure("Request")?.String("operation");
-            var forwarded = ApiOperation.All.FirstOrDefault(known => known.Name == name) ?? operation;
+            var forwarded = ApiOperations.All.FirstOrDefault(known => known.Name == name) ?? operation;
             return forwarded.Permission == Right.Administer ? (forwarded.Name, target) : null;
         }
         catch (ApiException)

@@ -32,7 +32,7 @@ internal readonly struct CallTelemetry
         CallAudit.Record(node.Audit, origin, operation, body, request?.OnlyTable, error);
 
         // Regions wait for each other's changes, so their calls would always be the slowest.
-        if (operation is not { IsBetweenRegions: false }) return;
+        if (operation is null || operation.IsBetweenRegions()) return;
         var micros = _service.Time.GetElapsedTime(_startedAt).Ticks / TimeSpan.TicksPerMicrosecond;
         (request?.Usage ?? new CallUsage()).Record(node.Top, origin, _operation, request, error, micros);
     }

@@ -18,7 +18,7 @@ internal static class RecentRecords
         var stream = await TableStream.Find(call.Catalog, name).ConfigureAwait(false);
         if (oldest.Log != stream.Log.Value || oldest.Shard >= stream.Log.Shards) throw TableStream.NotFound(name);
 
-        var log = new TableLog(new SweepStore(call.Node), stream.Table) { Timeout = call.Remaining };
+        var log = new TableLog(call.Store, stream.Table) { Timeout = call.Remaining };
         var end = (await log.Read(oldest.Shard, oldest.Page, 1).ConfigureAwait(false)).End;
         var at = oldest with { Page = Math.Min(end, stream.EndOf(oldest.Shard)), Index = 0 };
         for (var bytes = 0L; wanted > 0 && bytes < MaxBytes && at.Page > oldest.Page;)

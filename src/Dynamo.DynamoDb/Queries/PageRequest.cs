@@ -47,7 +47,7 @@ internal sealed class PageRequest
         selection.CheckAvailableIn(target);
         if (start is not null) target.CheckStartingKey(start);
         Keys = expressions.KeyCondition?.Resolve(target.PartitionKeys, target.SortKeys);
-        _call.Usage?.OnPage(target, Keys);
+        _call.Usage?.OnPage(target.Table, target.Index, Keys);
         await _call.Admission.Enter(target.Table, CallCost.Page).ConfigureAwait(false);
         return new PageReader(_call, this, target, selection, expressions, start);
     }

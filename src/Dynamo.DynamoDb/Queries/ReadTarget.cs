@@ -18,8 +18,7 @@ internal sealed class ReadTarget
         Table = table;
         Index = index;
         _keys = [.. table.Keys.Union(index?.Keys ?? [])];
-        if (index is { Projection: not ProjectionType.All })
-            _projected = [.. _keys.Select(static key => key.Name).Union(index.NonKeyAttributes)];
+        _projected = index?.ProjectedIn(table);
     }
 
     public TableDefinition Table { get; }

@@ -5,7 +5,7 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
 {
     private readonly Dictionary<Key, ItemImage> _images = [];
 
-    private ulong Process => local.Service.Replicator.Process;
+    private ulong Process => local.Service.Process;
 
     public async Task<ChangeBatch> Read()
     {

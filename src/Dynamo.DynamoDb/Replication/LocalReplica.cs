@@ -13,7 +13,7 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
 
     public DynamoDbService Service => service;
 
-    public SweepStore Store { get; } = new(service.Node) { Time = service.Time };
+    public SweepStore Store => service.Store;
 
     public TableLog Log => new(Store, table);
 
@@ -114,7 +114,7 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
             SettingsMerge.Of(Require(current), report) is var (replicas, settings)
                 ? settings.ApplyTo(current, now, ends) with { Replicas = replicas }
                 : current).ConfigureAwait(false);
-        service.Sweeper.Wake();
+        service.Jobs.Wake();
     }
 
     private TableDefinition Require(TableDefinition? current) => current switch

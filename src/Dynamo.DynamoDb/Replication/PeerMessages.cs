@@ -44,7 +44,7 @@ internal sealed record PullRequest(string To, ReplicaCursor? Cursor, ulong Proce
 internal sealed record ForwardRequest(string To, string Operation, string Json) : PeerRequest(To);
 
 /// <summary>The state that a replica reports to a peer.</summary>
-internal sealed record ReplicaReport(ReplicaSet Replicas, SharedSettings Settings)
+internal sealed record ReplicaReport(ReplicaSet Replicas, SharedSettings Settings) : ReplicaSettings(Replicas, Settings)
 {
     /// <summary>The replica's cursor in the peer's log, or null.</summary>
     public ReplicaCursor? Cursor { get; init; }

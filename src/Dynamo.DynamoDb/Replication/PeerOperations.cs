@@ -66,7 +66,7 @@ internal static class PeerOperations
         };
         table = await call.Service.Histories.Begin(table, settings.ViewType).ConfigureAwait(false);
         await call.Catalog.Create(table).ConfigureAwait(false);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         return ReplicaReport.Of(table);
     }
 
@@ -102,7 +102,7 @@ internal static class PeerOperations
             return "{}";
         }
 
-        var operation = ApiOperation.All.FirstOrDefault(known => known.Name == request.Operation)
+        var operation = call.Service.Operations.FirstOrDefault(known => known.Name == request.Operation)
             ?? throw ApiOperation.Unknown(request.Operation);
         using var json = RequestJson.Parse(Encoding.UTF8.GetBytes(request.Json));
         using var response = new ResponseBody();

@@ -8,7 +8,7 @@ internal static class ReplicaAdministration
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
         Of("DescribeReplicas", Right.Read, static (call, table) =>
-            ReplicaStatus.Summarize(new SweepStore(call.Node), table, call.Time.GetUtcNow())),
+            ReplicaStatus.Summarize(call.Store, table, call.Time.GetUtcNow())),
         Of("AwaitReplicas", Right.Read, Await),
         Of("RemoveReplica", Right.Administer, Remove),
         Of("PromoteReplica", Right.Administer, Promote),

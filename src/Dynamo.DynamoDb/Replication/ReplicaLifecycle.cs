@@ -70,7 +70,7 @@ internal sealed class ReplicaLifecycle(LocalReplica local)
             current is not { IsDeleting: false, Replicas: { Detached: null } set } || set.Self != local.Id ? current
             : isKept ? current with { IsDeleting = true }
             : current with { Replicas = set.CancelDeletion() }).ConfigureAwait(false);
-        local.Service.Sweeper.Wake();
+        local.Service.Jobs.Wake();
     }
 
     // Returns the states that the peers report for themselves.

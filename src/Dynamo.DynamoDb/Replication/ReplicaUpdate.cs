@@ -98,7 +98,7 @@ internal static class ReplicaUpdate
         table = await local.Change(set =>
             (overrides?.ApplyTo(set, joined.Replicas.Self, call.Time.GetUtcNow()) ?? set).Merge(joined.Replicas))
             .ConfigureAwait(false);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         return table;
     }
 

@@ -86,7 +86,7 @@ internal sealed class ReplicaWorker(LocalReplica local, Func<bool> leads, Cancel
     private async Task<TimeSpan> RemoveMarkers() =>
         !ReplicaLifecycle.IsDue(_set!) && await _markers.Run(cancel).ConfigureAwait(false)
             ? TimeSpan.Zero
-            : local.Service.Replicator.RemoveMarkersEvery;
+            : local.Store.Limits.RemoveMarkersEvery;
 
     private async Task<TimeSpan> Sync(Replica peer)
     {
@@ -111,7 +111,7 @@ internal sealed class ReplicaWorker(LocalReplica local, Func<bool> leads, Cancel
         var (succeededAt, logAt) = (Time.GetTimestamp(), LogAfter);
         while (Continues() && (replica == local.Id || _set!.Follows(replica)))
         {
-            var pause = job == Job.Markers ? local.Service.Replicator.RemoveMarkersEvery : RetryInterval;
+            var pause = job == Job.Markers ? local.Store.Limits.RemoveMarkersEvery : RetryInterval;
             try
             {
                 pause = await step().ConfigureAwait(false);

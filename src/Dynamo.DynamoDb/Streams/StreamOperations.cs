@@ -190,7 +190,7 @@ internal static class StreamOperations
     {
         try
         {
-            var log = new TableLog(new SweepStore(call.Node), stream.Table) { Timeout = call.Remaining / 2 };
+            var log = new TableLog(call.Store, stream.Table) { Timeout = call.Remaining / 2 };
             if (drains) return await log.Drain().ConfigureAwait(false);
         }
         catch (ApiException)
@@ -214,7 +214,7 @@ internal static class StreamOperations
     {
         if (generation == stream.Table.History!.Generation) return;
         await call.Service.Histories.Renew(stream.Table, generation).ConfigureAwait(false);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         throw ApiException.ResourceNotFound(
             $"Requested resource not found: Stream: {stream.Arn} was replaced after a restore or a loss of data");
     }
@@ -225,7 +225,7 @@ internal static class StreamOperations
         : Task.CompletedTask;
 
     private static TableLog LogOf(ApiCall call, TableStream stream) =>
-        new(new SweepStore(call.Node), stream.Table) { Timeout = call.Remaining };
+        new(call.Store, stream.Table) { Timeout = call.Remaining };
 
     private static void WriteName(ApiCall call, TableStream stream)
     {

@@ -31,7 +31,7 @@ internal sealed record TableStream(TableDefinition Table, StreamDefinition Defin
     {
         request.ThrowIfInvalid();
         var (tableArn, label) =
-            TableDefinition.SplitArn(arn, "stream") ?? throw ApiException.Validation("Invalid StreamArn");
+            RequestReader.SplitArn(arn, "stream") ?? throw ApiException.Validation("Invalid StreamArn");
         var table = request.TableNameOf(tableArn, path);
         request.ThrowIfInvalid();
         return (table, label);

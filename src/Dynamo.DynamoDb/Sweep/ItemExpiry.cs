@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 /// A node searches its own index rows, which costs no message, and deletes in the partitions whose first reachable
 /// owner it is. It deletes in the others only if their owners make no progress. An instance serves one table.
 /// </remarks>
-internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider time)
+internal sealed class ItemExpiry(SweepStore store, Catalog catalog)
 {
     private const string Name = "expiry";
     private const int PageSize = 256;
@@ -34,14 +34,14 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         if (table.Replicas?.Detached is not null) return null;
 
         // This node's clock only decides whether it is worth claiming the task.
-        var now = time.GetUtcNow();
+        var now = store.Time.GetUtcNow();
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), DateTimeOffset.MaxValue.ToUnixTimeSeconds() - 1);
         if (await Find(range, 1).ConfigureAwait(false) is not { Places: [var first, ..] }) return null;
 
         var dueAt = DateTimeOffset.FromUnixTimeSeconds(IndexTerms.ExpiryOf(first.Term.Span) + 1);
         if (dueAt > now) return dueAt;
-        if (_head is not { } head || !head.Place.Equals(first)) _head = head = (first, time.GetTimestamp());
-        var takesAll = time.GetElapsedTime(head.Since) >= StalledAfter;
+        if (_head is not { } head || !head.Place.Equals(first)) _head = head = (first, store.Time.GetTimestamp());
+        var takesAll = store.Time.GetElapsedTime(head.Since) >= StalledAfter;
         if (Polls && !takesAll) return dueAt;
 
         var key = SweepStore.ClaimKey(Polls ? Name : $"{Name}-{store.Node.Self.Name}", table.Id);
@@ -66,14 +66,13 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
         // A term drops the fraction of a second, so its second must have ended.
         var range = IndexTerms.RangeOf(table, ttl, OldestOf(now), now.ToUnixTimeSeconds() - 1);
         var peers = table.Replicas is { } set ? await ReplicaStatus.Read(store, set).ConfigureAwait(false) : null;
-        var pace = new SweepPace(store, time, SweepPace.Prompt);
         var failures = new ConcurrentDictionary<int, ApiException>();
         while (true)
         {
             var page = await Find(range, PageSize).ConfigureAwait(false);
             await store.Change(page.Places, DeleteIfOwn, cancel).ConfigureAwait(false);
             if (page.Last || await IfEnabled(table, ttl).ConfigureAwait(false) is null) break;
-            if (await pace.EndPage(cancel).ConfigureAwait(false) && !await claim.Renew().ConfigureAwait(false)) break;
+            if (!await claim.EndPage(cancel).ConfigureAwait(false)) break;
             range = range with { After = page.Places[^1] };
         }
 
@@ -109,7 +108,8 @@ internal sealed class ItemExpiry(SweepStore store, Catalog catalog, TimeProvider
 
         // The marker beats only this version, so a renewal in another region wins.
         var stamp = StoredItem.StampOf(found.Siblings[0].Value!) with { IsExpiry = true };
-        var isReported = current.Replicas?.ReportsExpiry(stamp, isOwn: true, peers) != false;
+        var isReported =
+            current.Replicas?.ReportsExpiry(stamp, isOwn: true, id => peers?.Of(id)?.MayBeLost() == true) != false;
         var capture = current.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
         var marker = current.Replicas is null ? null : StoredItem.Encode(current, null, stamp);
         await EntryWrites.Replace(store, current, key, ItemRow.Of(found), marker, capture).ConfigureAwait(false);

@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 /// The first complete pass after an index was created is its backfill. Later passes remove the terms of deleted
 /// indexes, and correct the delayed writes that <see cref="Reindexing.AfterWrite"/> has not.
 /// </remarks>
-internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider time)
+internal sealed class TablePass(SweepStore store, Catalog catalog)
 {
     /// <summary>The task's name in its claim.</summary>
     public const string Name = "pass";
@@ -24,7 +24,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
     /// <summary>Runs, continues or joins a pass if one is due.</summary>
     public async Task Run(TableDefinition listed, CancellationToken cancel)
     {
-        var task = new StoredTask(store, IdOf(listed), time);
+        var task = new StoredTask(store, IdOf(listed));
         for (var continues = true; continues;)
         {
             continues = false;
@@ -47,7 +47,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         if (await Reread(listed).ConfigureAwait(false) is not { } table) return null;
         var state = await store.ReadState(IdOf(table)).ConfigureAwait(false);
         var isBackfill = EntriesOf is null && state.NeedsBackfill(table);
-        if (!isBackfill && !state.IsDue(time.GetUtcNow())) return null;
+        if (!isBackfill && !state.IsDue(store.Time.GetUtcNow())) return null;
         return new Pass(table, state, await task.Read().ConfigureAwait(false))
         {
             IsBackfill = isBackfill,
@@ -99,7 +99,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         }
 
         var totals = new TaskTotals { Statistics = progress.Counted, Items = progress.Counted.ItemCount };
-        var pace = new SweepPace(store, time, pass.IsAwaited ? SweepPace.Prompt : SweepPace.Routine);
+        var pace = new SweepPace(store, pass.IsAwaited ? SweepPace.Prompt : SweepPace.Routine);
         while (await SweepPage(table, progress.Next, totals, last: null, cancel).ConfigureAwait(false) is { } next)
         {
             if (store.IsLarge(totals.Items, next))
@@ -131,7 +131,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
         var (table, state, stored) = pass;
         var isChanged = !totals.Statistics.HasSameTotalsAs(state.Statistics);
         var interval = pass.IsBackfill ? FirstInterval : NextInterval(state.Interval, isChanged, totals.Worked);
-        var finished = new SweepState(table.LastIndexId, time.GetUtcNow() + interval, interval, totals.Statistics);
+        var next = new SweepState(table.LastIndexId, store.Time.GetUtcNow() + interval, interval, totals.Statistics);
 
         // Every page was read with a definition that had these indexes. They are activated first, because the new state
         // discards the scan's progress.
@@ -139,7 +139,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             await catalog.ActivateIndex(table, index.Id).ConfigureAwait(false);
         if (pass.IsAwaited && table.HasBuilds)
             await catalog.TryChange(table, current => Advance(current, pass)).ConfigureAwait(false);
-        await store.WriteState(IdOf(table), finished with { Context = state.Context }).ConfigureAwait(false);
+        await store.WriteState(IdOf(table), next with { Context = state.Context }).ConfigureAwait(false);
         await task.End(stored, cancel).ConfigureAwait(false);
     }
 
@@ -160,7 +160,7 @@ internal sealed class TablePass(SweepStore store, Catalog catalog, TimeProvider 
             foreach (var row in page.Items) totals.Statistics.AddEntry(row.Found.Siblings[0].Value!);
             await store.Change(page.Items, row => StaleEntries.Collect(
                 store, table, IndexEntry.Decode(index, row.Found.Siblings[0].Value!),
-                fences: StaleEntries.IsOld(row.Found, store.Limits, time)), cancel).ConfigureAwait(false);
+                fences: StaleEntries.IsOld(row.Found, store.Limits, store.Time)), cancel).ConfigureAwait(false);
             return page.Next;
         }
 

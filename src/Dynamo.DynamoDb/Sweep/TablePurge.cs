@@ -2,13 +2,30 @@ namespace Dynamo.DynamoDb;
 
 /// <summary>Removes the items of a deleted table: at once, and again an hour later for delayed writes.</summary>
 /// <remarks>Its progress is in the list of deleted tables, so a poll for the other tasks does not read it.</remarks>
-internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider time)
+internal sealed class TablePurge(SweepStore store, Catalog catalog)
+    : Job("Purging the deleted table with the id", slots: 2)
 {
     private static readonly TimeSpan SecondPassAfter = TimeSpan.FromHours(1);
+
+    private (long At, TimeSpan Interval) _listed;
 
     /// <summary>Returns whether a deleted table needs a pass. A time far ahead was set by a wrong clock.</summary>
     public static bool IsDue(DeletedTable table, DateTimeOffset now) =>
         table.PurgedAt is not { } purgedAt || (now - purgedAt).Duration() >= SecondPassAfter;
+
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
+    {
+        // A deleted table stays listed for an hour, so the list has its own interval.
+        if (store.Time.GetElapsedTime(_listed.At) < _listed.Interval) return null;
+        var deleted = await catalog.ListDeleted().ConfigureAwait(false);
+        _listed = (store.Time.GetTimestamp(), JobPoll.Every * (deleted.Count / JobPoll.EntriesPerPoll));
+
+        // In the same order, the nodes would compete for every claim.
+        return from table in deleted
+               where IsDue(table, store.Time.GetUtcNow())
+               orderby TableRuntime.NextUInt64()
+               select JobStep.Of(TaskKinds.Purge, table.Id, table.Id, () => Run(table, poll.Cancel));
+    }
 
     /// <summary>Runs or joins a pass if one is due.</summary>
     public async Task Run(DeletedTable listed, CancellationToken cancel)
@@ -17,7 +34,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
         var key = TableType.DeletedKey(listed.Id);
         if (await store.Read(key).ConfigureAwait(false) is not { } entry) return;
         var table = DeletedTable.Of(new KeyedValue(key, entry));
-        if (!IsDue(table, time.GetUtcNow())) return;
+        if (!IsDue(table, store.Time.GetUtcNow())) return;
         try
         {
             if (await TryFinish(table, entry, cancel).ConfigureAwait(false)) return;
@@ -32,7 +49,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
     // Returns false if the table is large, so that the rest of the pass has been split.
     private async Task<bool> TryFinish(DeletedTable table, Found entry, CancellationToken cancel)
     {
-        var task = new StoredTask(store, table.Id, time);
+        var task = new StoredTask(store, table.Id);
         var subject = $"{TaskKinds.Purge} {table.DeletedAt.ToUnixTimeSeconds()} {table.PurgedAt?.ToUnixTimeSeconds()}";
         var stored = await task.Read().ConfigureAwait(false);
         var scan = stored?.Subject == subject ? stored.Scan : null;
@@ -40,7 +57,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
             && await new PartWorkers(task, scan, Page, () => IsStillDeleted(table)).Run(cancel).ConfigureAwait(false)
                 is null) return true;
 
-        var (pace, isSplit) = (new SweepPace(store, time, SweepPace.Prompt), false);
+        var (pace, isSplit) = (new SweepPace(store, SweepPace.Prompt), false);
         await SweepClaim.Run(store, SweepStore.ClaimKey(TablePass.Name, table.Id), async claim =>
         {
             var (state, totals) = (await store.ReadState(table.Id).ConfigureAwait(false), new TaskTotals());
@@ -56,7 +73,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog, TimeProvider
             await task.End(stored, cancel).ConfigureAwait(false);
             if (!state.Context.IsEmpty)
                 await store.CompareAndSet(SweepStore.StateKey(table.Id), state.Context, null).ConfigureAwait(false);
-            var next = table.PurgedAt is null ? (table with { PurgedAt = time.GetUtcNow() }).Encode() : null;
+            var next = table.PurgedAt is null ? (table with { PurgedAt = store.Time.GetUtcNow() }).Encode() : null;
             await store.CompareAndSet(TableType.DeletedKey(table.Id), entry.Context, next).ConfigureAwait(false);
         }).ConfigureAwait(false);
 

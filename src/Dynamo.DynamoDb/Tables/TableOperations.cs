@@ -23,7 +23,7 @@ internal static class TableOperations
     {
         var table = await call.Catalog.Describe(ReadName(call.Request)).ConfigureAwait(false);
         table = await call.Service.Histories.TryRenew(table).ConfigureAwait(false);
-        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        var statistics = await call.Store.TryReadStatistics(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics).Write("Table");
     }
 
@@ -43,7 +43,7 @@ internal static class TableOperations
         if (call.Request.Has("ReplicaUpdates"))
         {
             var global = await ReplicaUpdate.Run(call).ConfigureAwait(false);
-            var counts = await TableSummaries.TryReadStatistics(call.Node, global).ConfigureAwait(false);
+            var counts = await call.Store.TryReadStatistics(global).ConfigureAwait(false);
             new TableDescription(call.Response, global, counts).Write("TableDescription");
             return;
         }
@@ -66,22 +66,22 @@ internal static class TableOperations
         }).ConfigureAwait(false);
         if (request.ChangesIndexes || request.Stream is not null)
         {
-            call.Sweeper.Wake();
+            call.Jobs.Wake();
             // Once the caller has the response, every node uses the new set of indexes and captures its writes.
             await call.Catalog.Settle(table.Name).ConfigureAwait(false);
         }
 
-        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        var statistics = await call.Store.TryReadStatistics(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics) { DeletedIndex = deleted }.Write("TableDescription");
     }
 
     public static async Task DeleteTable(ApiCall call)
     {
         var table = await call.Catalog.Delete(ReadName(call.Request)).ConfigureAwait(false);
-        var statistics = await TableSummaries.TryReadStatistics(call.Node, table).ConfigureAwait(false);
+        var statistics = await call.Store.TryReadStatistics(table).ConfigureAwait(false);
         if (table.Filling is { } job)
             await CopySource.Release(call.Catalog, job).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         new TableDescription(call.Response, table, statistics).Write("TableDescription");
     }
 

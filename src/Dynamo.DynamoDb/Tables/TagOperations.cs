@@ -13,7 +13,7 @@ internal static class TagOperations
         if (tags.Count == 0) throw ApiException.Validation("Atleast one Tag needs to be provided as Input.");
         var found = await Find(call, arn).ConfigureAwait(false);
         var tagged = await call.Catalog.Update(found.Name, table => WithTags(table, tags)).ConfigureAwait(false);
-        if (new IndexConversion(call.Service).IsDue(tagged, generation: null)) call.Sweeper.Wake();
+        if (new IndexConversion(call.Service).IsDue(tagged, generation: null)) call.Jobs.Wake();
     }
 
     public static async Task UntagResource(ApiCall call)

@@ -13,7 +13,7 @@ internal static class TimeToLiveOperations
         var isEnabled = specification.RequiredBoolean("Enabled");
         call.Request.ThrowIfInvalid();
         await call.Catalog.Update(name, table => Change(table, attribute, isEnabled)).ConfigureAwait(false);
-        call.Sweeper.Wake();
+        call.Jobs.Wake();
         // Once the caller has the response, no node begins to delete an item under the old setting.
         if (!isEnabled) await call.Catalog.Settle(name).ConfigureAwait(false);
         call.Response.WriteStartObject("TimeToLiveSpecification");

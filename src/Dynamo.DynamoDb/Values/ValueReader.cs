@@ -131,7 +131,7 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         if (IsExhausted) throw ApiException.Validation(tooLargeMessage);
     }
 
-    private static int LengthOf(JsonElement list) => RequestReader.Expect(list, JsonValueKind.Array).GetArrayLength();
+    private static int LengthOf(JsonElement list) => JsonInput.Expect(list, JsonValueKind.Array).GetArrayLength();
 
     private static ApiException NoType() => ApiException.Validation(
         "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes");

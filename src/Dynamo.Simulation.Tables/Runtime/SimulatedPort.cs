@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Dynamo.DynamoDb;
 using Dynamo.Http;
 using Dynamo.Telemetry;
 
@@ -6,7 +7,7 @@ namespace Dynamo.Simulation.Tables;
 
 /// <summary>The table layer's access to a simulated node. That layer uses none of the administrative members.</summary>
 internal sealed class SimulatedPort(DynamoNode node, TableMailbox mailbox, Func<ClientRequest, Task<Outcome>> execute)
-    : IInternalNodePort
+    : IInternalNodePort, ITablePort
 {
     public NodeId Self => node.Self;
 

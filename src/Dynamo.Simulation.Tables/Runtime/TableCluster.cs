@@ -44,7 +44,7 @@ internal sealed class TableCluster
     /// <inheritdoc cref="VirtualTimeProvider.Offset"/>
     public TimeSpan ClockOffset { get; set; }
 
-    /// <inheritdoc cref="Replicator.RemoveMarkersEvery"/>
+    /// <inheritdoc cref="SweepLimits.RemoveMarkersEvery"/>
     public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(1);
 
     public TableMutant? Mutant { get; }
@@ -97,7 +97,7 @@ internal sealed class TableCluster
 
     /// <summary>Sends a call once, to the given node or to a random member that is not paused.</summary>
     public Task<ApiResponse> Call(string operation, object request, SimulatedNode? node = null) => Call(
-        ApiOperation.All.Concat(ReplicaAdministration.All).First(known => known.Name == operation),
+        ApiOperations.All.Concat(ReplicaAdministration.All).First(known => known.Name == operation),
         JsonSerializer.SerializeToUtf8Bytes(request, Json), node);
 
     /// <inheritdoc cref="Call(string, object, SimulatedNode)"/>

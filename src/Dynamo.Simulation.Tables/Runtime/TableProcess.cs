@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Dynamo.DynamoDb;
-using Dynamo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Dynamo.Simulation.Tables;
@@ -26,9 +25,10 @@ internal sealed class TableProcess : INodeLayer, ILogger
         Service = new DynamoDbService(port, time, this, settings.RequestTimeout, cluster.Region)
         {
             StreamRetention = settings.StreamRetention,
-            Replicator = { RemoveMarkersEvery = cluster.RemoveMarkersEvery },
+            Operations = ApiOperations.All,
+            Store = { Limits = cluster.Limits with { RemoveMarkersEvery = cluster.RemoveMarkersEvery } },
         };
-        Service.Sweeper.Limits = cluster.Limits;
+        Service.Jobs.Violated += violation => cluster.Watch(Task.FromException(violation));
         if (cluster.Sweeps) StartSweep();
     }
 
@@ -38,7 +38,7 @@ internal sealed class TableProcess : INodeLayer, ILogger
 
     private SimulatedRuntime Runtime => _cluster.Runtime;
 
-    public void StartSweep() => Post(() => _cluster.Watch(Service.Sweeper.Run(CancellationToken.None)));
+    public void StartSweep() => Post(() => _cluster.Watch(Service.Jobs.Run(TableJobs.Of(Service), default)));
 
     /// <summary>Serves a client's call.</summary>
     public Task<ApiResponse> Call(ApiOperation operation, byte[] body)

@@ -115,7 +115,7 @@ internal sealed class ScaleCluster
             var created = await service.Catalog.Describe(table.TableName);
             var dueAt = service.Time.GetUtcNow() + SweepState.MaxInterval;
             var state = SweepState.Initial with { LastIndexId = created.LastIndexId, DueAt = dueAt };
-            await new SweepStore(service.Node).WriteState(created.Id, state);
+            await service.Store.WriteState(created.Id, state);
         }
     }
 

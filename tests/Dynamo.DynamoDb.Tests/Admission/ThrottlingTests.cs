@@ -78,7 +78,7 @@ public sealed class ThrottlingTests : ItemTableTest
         for (var i = 0; i < 300; i++) _ = node.Service.Admission.Enter(Table, 1).AsTask();
         var json = $"{{{members}}}".Replace("BUSY", Table, StringComparison.Ordinal)
             .Replace("KEY", Key, StringComparison.Ordinal);
-        var call = node.Call(ApiOperation.Find(TestCluster.TargetOf(operation))!.Run, json);
+        var call = node.Call(ApiOperations.Find(TestCluster.TargetOf(operation))!.Run, json);
         _time.Advance(InterceptedNode.Timeout * 0.6);
         return await call;
     }

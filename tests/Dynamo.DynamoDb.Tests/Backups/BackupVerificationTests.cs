@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>Restores from backups and deleted tables that have lost items.</summary>
 public sealed class BackupVerificationTests(SweptNode node) : RecoveryTest(node)
 {
-    private SweepStore Store => new(Node.Service.Node);
+    private SweepStore Store => Node.Service.Store;
 
     [Fact]
     public async Task A_backup_counts_exactly_its_own_items()
@@ -35,7 +35,7 @@ public sealed class BackupVerificationTests(SweptNode node) : RecoveryTest(node)
         await Damage(backup, keepsCount);
         var restored = await RestoreBackup(backup.BackupArn);
 
-        await Assert.ThrowsAsync<CopyImpossibleException>(() => Fill(restored));
+        await Assert.ThrowsAsync<TaskAbandonedException>(() => Fill(restored));
 
         await Eventually("the table is removed", async () => await Catalog.Read(restored) is null);
         Assert.Equal("DAMAGED", (await DescribeBackup(backup.BackupArn)).Text("BackupDetails.BackupStatus"));

@@ -216,7 +216,7 @@ public sealed class RestoreTests(SweptNode node) : RecoveryTest(node)
             return Task.CompletedTask;
         });
 
-        await Assert.ThrowsAsync<CopyImpossibleException>(() => Fill(restored));
+        await Assert.ThrowsAsync<TaskAbandonedException>(() => Fill(restored));
 
         await Eventually("the table is removed", async () => await Catalog.Read(restored) is null);
         Assert.Empty((await Catalog.Describe(table)).Holds);

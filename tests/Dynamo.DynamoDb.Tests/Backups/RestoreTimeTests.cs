@@ -136,7 +136,7 @@ public sealed class RestoreTimeTests(SweptNode node) : RecoveryTest(node)
         var restored = await Restore(table, At(time));
         var service = NodeThatSees(outcome =>
             outcome is LogSlice slice ? slice with { Pages = [.. slice.Pages.Select(redate)] } : outcome).Service;
-        await TableCopy.Run(service, new SweepStore(service.Node), await Catalog.Describe(restored), default);
+        await TableCopy.Run(service, await Catalog.Describe(restored), default);
         return await Client.Items(restored);
     }
 

@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>The API reference lists every operation of the AWS SDK, as supported or as not supported.</summary>
 public sealed partial class ApiReferenceTests
 {
-    private static IEnumerable<string> Served => ApiOperation.All.Select(static operation => operation.Name);
+    private static IEnumerable<string> Served => ApiOperations.All.Select(static operation => operation.Name);
 
     [Fact]
     public void The_supported_operations_are_those_that_a_node_serves() => AssertLists("| Operations |", Served);

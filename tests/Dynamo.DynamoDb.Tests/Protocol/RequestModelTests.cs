@@ -18,7 +18,7 @@ public sealed class RequestModelTests : SharedClusterTest
         var members = 0;
 
         // The SDK for Streams is another package, so StreamErrorTests lists the members of its requests.
-        foreach (var operation in ApiOperation.All.Where(static known => !known.Target.Contains("Streams_")))
+        foreach (var operation in ApiOperations.All.Where(static known => !known.Target.Contains("Streams_")))
         {
             var request = typeof(Sdk.Get).Assembly.GetType($"{typeof(Sdk.Get).Namespace}.{operation.Name}Request")!;
             foreach (var path in PathsIn(request))

@@ -88,7 +88,7 @@ public sealed class TopTests
         for (var i = 0; i < 400; i++) _ = overloaded.Admission.Enter(table, 1).AsTask();
         var (requests, throttled) = (0, 0);
         var calls =
-            from operation in ApiOperation.All
+            from operation in ApiOperations.All
             where operation.Name.Contains("Item") || operation.Name.Contains("Execute") || operation.Name == "Query"
             from json in SampleRequests.Of(operation.Name, table)
             select (operation, json);

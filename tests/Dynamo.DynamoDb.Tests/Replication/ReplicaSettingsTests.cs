@@ -54,7 +54,7 @@ public sealed class ReplicaSettingsTests : GlobalTableTest
             await Eventually(async () =>
             {
                 foreach (var cluster in (TestCluster[])[EastCluster, WestCluster])
-                    cluster.Embedded.Nodes[0].Tables!.Sweeper.Wake();
+                    cluster.Embedded.Nodes[0].Tables!.Jobs.Wake();
                 var counts = (await region.Changes(arn)).CountBy(static change => change[0]).ToList();
                 return counts is [var inserted, var removed] && inserted.Value == removed.Value;
             });

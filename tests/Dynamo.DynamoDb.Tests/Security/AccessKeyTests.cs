@@ -105,7 +105,7 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
         string id, string secret, string writes)
     {
         var allowed = new List<string>();
-        foreach (var operation in ApiOperation.All)
+        foreach (var operation in ApiOperations.All)
             if (await Call(node.Url, id, secret, operation: operation.Name) != "AccessDeniedException")
                 allowed.Add(operation.Name);
 

@@ -11,7 +11,7 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
     private const string Denied = "is not authorized", ArnPrefix = "arn:aws:dynamodb:us-east-1:123456789012:table/";
 
     public static TheoryData<string> Operations =>
-        [.. ApiOperation.All.Select(static operation => operation.Name).Except(["ListTables", "DescribeLimits"])];
+        [.. ApiOperations.All.Select(static operation => operation.Name).Except(["ListTables", "DescribeLimits"])];
 
     [Theory]
     [MemberData(nameof(Operations))]
@@ -32,7 +32,7 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
     [MemberData(nameof(Operations))]
     public async Task Each_table_has_its_own_permission_and_each_statement_needs_its_own(string operation)
     {
-        var mayRead = ApiOperation.All.Single(known => known.Name == operation).Permission == Right.Read;
+        var mayRead = ApiOperations.All.Single(known => known.Name == operation).Permission == Right.Read;
         foreach (var request in SampleRequests.Of(operation, "prices"))
         {
             var isCheck = request.Contains("ConditionCheck") || request.Contains("EXISTS");

@@ -16,7 +16,7 @@ public abstract class HistoryTest(SweptNode node) : IClassFixture<SweptNode>
     {
         var service = new InterceptedNode(node.Port, streamRetention: streamRetention).Service;
         foreach (var table in await Catalog.ListAll(name))
-            await new HistoryMaintenance(service, new SweepStore(node.Port)).Run(table, default);
+            await new HistoryMaintenance(service).Run(table, default);
     }
 
     /// <summary>Waits out the writes that began before capture did.</summary>
@@ -27,11 +27,11 @@ public abstract class HistoryTest(SweptNode node) : IClassFixture<SweptNode>
     protected async Task Fill(string name, CancellationToken cancel = default)
     {
         foreach (var table in (await Catalog.ListAll(name)).Where(static table => table.Filling is not null))
-            await TableCopy.Run(Node.Service, new SweepStore(Node.Service.Node), table, cancel);
+            await TableCopy.Run(Node.Service, table, cancel);
     }
 
     protected async Task<long> LogBytes(string name) =>
-        (await Histories.ReadSizes(node.Port, Catalog, await Catalog.List()))
+        (await Histories.ReadSizes(Catalog, await Catalog.List()))
             .SingleOrDefault(size => size.Table == name)?.LogBytes ?? 0;
 
     /// <summary>Makes a table's log look as if a loss had been accepted since it began.</summary>

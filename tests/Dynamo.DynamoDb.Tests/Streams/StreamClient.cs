@@ -15,7 +15,7 @@ internal sealed class StreamClient(Func<string, string, Task<JsonElement>> post)
     {
         try
         {
-            return await node.Call(ApiOperation.All.Single(known => known.Name == operation).Run, json);
+            return await node.Call(ApiOperations.All.Single(known => known.Name == operation).Run, json);
         }
         catch (ApiException error)
         {

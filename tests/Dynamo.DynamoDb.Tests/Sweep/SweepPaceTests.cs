@@ -1,5 +1,4 @@
 using Dynamo.Core;
-using Dynamo.Telemetry;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Dynamo.DynamoDb.Tests;
@@ -14,7 +13,7 @@ public sealed class SweepPaceTests
     {
         await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
         var key = TableType.CatalogKey(await cluster.CreateTable());
-        var store = new SweepStore(cluster.Embedded.Nodes[0].Port);
+        var store = new SweepStore(cluster.Embedded.Nodes[0].Port, _time);
 
         await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => store.Read(key)));
         Assert.False(Pauses(store));
@@ -32,7 +31,7 @@ public sealed class SweepPaceTests
     {
         await using var cluster = await TestCluster.StartAsync(static options => options with { Partitions = 8 });
         var port = cluster.Embedded.Nodes[0].Port;
-        var (store, settings) = (new SweepStore(port), NodeSettings.Standard);
+        var (store, settings) = (new SweepStore(port, _time), NodeSettings.Standard);
         var admission = new TableAdmission(port, _time, settings, maxCalls: 64);
 
         Assert.False(await PausesAfterCalls(2 * settings.QueueTarget));
@@ -78,7 +77,7 @@ public sealed class SweepPaceTests
 
     private bool Pauses(SweepStore store)
     {
-        var pace = new SweepPace(store, _time, SweepPace.Prompt);
+        var pace = new SweepPace(store, SweepPace.Prompt);
         _time.Advance(TimeSpan.FromMilliseconds(100));
         return !pace.EndPage(default).IsCompleted;
     }

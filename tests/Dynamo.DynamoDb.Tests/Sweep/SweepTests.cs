@@ -20,8 +20,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
     public SweepTests(SweptNode node)
     {
-        _store = new SweepStore(node.Port);
-        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)))
+        _store = new SweepStore(node.Port, _time);
+        _intercepted = new SweepStore(SweptNode.Intercept(node.Port, request => _before(request)), _time)
         {
             CorruptItems = new CorruptItems(_time, _warnings.Add),
             Limits = new SweepLimits { MinSwapItems = 2 },
@@ -58,7 +58,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         var (index, hasSwapped) = (await AddIndex(), false);
         BeforeFirst(static request => request is BulkSwapRequest, () => Task.FromResult(hasSwapped = true));
 
-        await new TablePass(new SweepStore(_intercepted.Node), _catalog, _time).Run(_table, default);
+        await new TablePass(new SweepStore(_intercepted.Node, _time), _catalog).Run(_table, default);
 
         Assert.Equal(usesSwaps, hasSwapped);
         Assert.Equal(items, (await Indexed(index)).Count());
@@ -167,7 +167,7 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
 
         Assert.Equal(scans[1].Partition, scans[2].Partition);
         Assert.Equal(scans[1].After.ToArray(), scans[2].After.ToArray());
-        var statistics = await TableStatistics.Read(_store.Node, _table);
+        var statistics = (await _store.ReadState(_table.Id)).Statistics;
         Assert.Equal((300, 300 * "pk100vred".Length), (statistics.ItemCount, statistics.SizeBytes));
         Assert.Equal(300, statistics.Of(_table.Indexes[0]).ItemCount);
     }
@@ -298,8 +298,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
             return Task.FromResult<Outcome?>(null);
         });
         using var stop = new CancellationTokenSource();
-        var sweep = new Sweeper(new DynamoDbService(port, _time, NullLogger.Instance, DefaultLimit), _ => warnings++)
-            .Run(stop.Token);
+        var service = new DynamoDbService(port, _time, NullLogger.Instance, DefaultLimit);
+        var sweep = new JobRunner(service.Catalog, (_, _, _) => warnings++).Run(TableJobs.Of(service), stop.Token);
 
         await Eventually("several polls have passed", () => _time.GetUtcNow() - DateTimeOffset.UtcNow > TimeSpan.FromMinutes(3));
         await stop.CancelAsync();
@@ -376,11 +376,11 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         return (await _catalog.ListDeleted()).Single(table => table.Id == _table.Id);
     }
 
-    private Task Pass() => new TablePass(_intercepted, _catalog, _time).Run(_table, default);
+    private Task Pass() => new TablePass(_intercepted, _catalog).Run(_table, default);
 
-    private async Task Expire() => await new ItemExpiry(_intercepted, _catalog, _time).Run(_table, _table.TimeToLive!, default);
+    private async Task Expire() => await new ItemExpiry(_intercepted, _catalog).Run(_table, _table.TimeToLive!, default);
 
-    private Task Purge(DeletedTable table) => new TablePurge(_intercepted, _catalog, _time).Run(table, default);
+    private Task Purge(DeletedTable table) => new TablePurge(_intercepted, _catalog).Run(table, default);
 
     private async Task<IEnumerable<string>> Indexed(IndexDefinition index)
     {

@@ -67,7 +67,7 @@ internal sealed class StoredTables(ICopySource store) : ITableSource
     {
         var archived = new List<TableDefinition>();
         if (!await HasType(cancel)) return archived;
-        await foreach (var keys in Keys(BucketNamed(Catalog.ArchiveKey("", "").Bucket), cancel))
+        await foreach (var keys in Keys(BucketNamed(ArchiveEntry.KeyOf("", "").Bucket), cancel))
             foreach (var key in keys)
                 if (await Read(key, cancel) is { } stored) archived.Add(Decode(TableCodec.Decode, stored));
         return archived;

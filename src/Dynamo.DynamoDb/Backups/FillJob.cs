@@ -1,0 +1,12 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Runs a <see cref="TableCopy"/> for each unfinished backup or restored table.</summary>
+internal sealed class FillJob(DynamoDbService service) : Job("A backup or restore of the table", slots: 2)
+{
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
+        from table in await poll.WithArchive().ConfigureAwait(false)
+        where table.Filling is not null
+        let step = JobStep.Of(
+            TaskKinds.OfCopy(table), table.Id, table.Name, () => TableCopy.Run(service, table, poll.Cancel))
+        select step with { Key = table.Filling!.Id };
+}

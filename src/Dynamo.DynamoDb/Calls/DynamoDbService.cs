@@ -1,0 +1,88 @@
+using System.Text.Json;
+using Dynamo.Telemetry;
+using Microsoft.Extensions.Logging;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The state that a node's DynamoDB calls and background work share. It is thread-safe.</summary>
+internal sealed class DynamoDbService
+{
+    private static readonly string LevelRequirement = $"The DynamoDB API needs protocol level {TransactionLimits.Level}"
+        + ", and cannot be used until every member runs version 0.5.0 or later";
+
+    private readonly ILogger _log;
+
+    public DynamoDbService(
+        INodePort node, TimeProvider time, ILogger log, TimeSpan requestTimeout, Region? region = null)
+    {
+        Node = node;
+        Time = time;
+        _log = log;
+        RequestTimeout = requestTimeout;
+        Region = region ?? new Region(TableDefinition.DefaultRegion);
+        Catalog = new Catalog(node, time) { Region = Region.Name };
+        Admission = new TableAdmission(
+            node, time, NodeSettings.Standard with { RequestTimeout = requestTimeout }, maxCalls: int.MaxValue);
+        Items = new ItemStore(node, time);
+        Histories = new Histories(Store, Catalog, time, requestTimeout);
+        Store.CorruptItems = new CorruptItems(time, Warn);
+        Jobs = new JobRunner(Catalog, Log);
+    }
+
+    public INodePort Node { get; }
+
+    public TimeProvider Time { get; }
+
+    /// <summary>The time that one call may take.</summary>
+    public TimeSpan RequestTimeout { get; }
+
+    /// <summary>The time for which a stream's records can be read.</summary>
+    public TimeSpan StreamRetention { get; init; } = NodeSettings.Standard.StreamRetention;
+
+    /// <inheritdoc cref="NodeSettings.MaxValueBytes"/>
+    public int MaxValueBytes { get; init; } = NodeSettings.Standard.MaxValueBytes;
+
+    /// <inheritdoc cref="NodeSettings.PartitionIndexesFrom"/>
+    public int PartitionIndexesFrom { get; init; } = NodeSettings.Standard.PartitionIndexesFrom;
+
+    public TableAdmission Admission { get; init => Store.Headroom = (field = value).Headroom; }
+
+    /// <summary>The operations that other regions may forward to this one.</summary>
+    public IReadOnlyList<ApiOperation> Operations { get; init; } = [];
+
+    public Catalog Catalog { get; }
+
+    public Region Region { get; }
+
+    /// <summary>A random id of this process, other than 0.</summary>
+    public ulong Process { get; } = TableRuntime.NextUInt64() | 1;
+
+    public Histories Histories { get; }
+
+    public ItemStore Items { get; }
+
+    public SweepStore Store => Catalog.Store;
+
+    public JobRunner Jobs { get; }
+
+    /// <summary>Runs a call that has arrived over any transport. Errors throw <see cref="ApiException"/>.</summary>
+    public Task Run(ApiOperation operation, RequestReader request, Utf8JsonWriter response, string? invocationId = null)
+    {
+        if (WhyUnavailable() is { } reason) throw ApiException.Unavailable(reason);
+        var call = new ApiCall(this, request, response) { InvocationId = invocationId };
+        return call.Admission.LeaveAfter(operation.Run(call)).Unwrap();
+    }
+
+    /// <summary>Returns the reason why the node cannot serve calls, or null if it can.</summary>
+    public string? WhyUnavailable()
+    {
+        if (Node.View()?.Rings is not { } rings) return $"{Node.Self} is not running.";
+        return (rings.NotServingError ?? rings.RequireLevel(TransactionLimits.Level, LevelRequirement))?.Message;
+    }
+
+    /// <summary>Logs a failure of background work.</summary>
+    public void Warn(string message) => Log(EventLevel.Warning, EventNames.SweepFailed, message);
+
+    public void Log(EventLevel level, string name, string message) =>
+        HttpLog.Write(_log, new NodeEvent(level, name, "dynamo.http", message, ("node", Node.Self)));
+}

@@ -1,0 +1,47 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A kind of background work, which a node's <see cref="JobRunner"/> schedules, retries and reports.</summary>
+/// <param name="activity">The start of its log messages, which the name of a table follows.</param>
+/// <param name="slots">The most steps that run at once. Jobs share none, so a long one delays no other.</param>
+internal abstract class Job(string activity, int slots)
+{
+    public string Activity => activity;
+
+    public TaskSlots Slots { get; } = new(slots);
+
+    /// <summary>The pause after a failure if steps repeat between polls, or null if only polls start them.</summary>
+    public virtual TimeSpan? RetryAfter => null;
+
+    /// <summary>The time from which a failure that an unavailable node can cause is logged.</summary>
+    public virtual TimeSpan WarnAfter => TimeSpan.FromMinutes(1);
+
+    /// <summary>Returns the steps that are due, or null to skip this poll. Calls do not overlap.</summary>
+    public abstract ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll);
+}
+
+/// <summary>The next step of a job on one table. Another node may take it at the same time.</summary>
+/// <param name="Kind">The kind of task in the status and the metrics, or null to store no failure.</param>
+/// <param name="Id">The table's id.</param>
+/// <param name="Table">The table's name.</param>
+/// <param name="Run">Does the work, and returns the pause before the next step.</param>
+internal sealed record JobStep(string? Kind, string Id, string Table, Func<Task<TimeSpan>> Run)
+{
+    /// <summary>The identity within the job. Steps with one key run in turn, and a new key starts at once.</summary>
+    public string Key { get; init; } = Id;
+
+    /// <summary>Whether the step ends the pause after the previous one.</summary>
+    public bool IsUrgent { get; init; }
+
+    /// <summary>Returns a step that needs no pause.</summary>
+    public static JobStep Of(string kind, string id, string table, Func<Task> run) => new(kind, id, table, async () =>
+    {
+        await run().ConfigureAwait(false);
+        return TimeSpan.Zero;
+    });
+}
+
+/// <summary>The end of an attempt whose table is gone, or whose work another node has taken over.</summary>
+internal sealed class TaskSupersededException() : Exception("The task has ended, or runs on another node.");
+
+/// <summary>The failure of a task that no further attempt can complete.</summary>
+internal sealed class TaskAbandonedException(string reason) : Exception($"It was abandoned, because {reason}.");

@@ -1,0 +1,47 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Throttles a task of the sweep while clients are active, and times its checkpoints.</summary>
+/// <remarks>A pause is proportional to the time that the page took, so the sweep slows down under load.</remarks>
+/// <param name="store">The store, which reports whether clients are active.</param>
+/// <param name="pauseRatio">The longest pause, as a multiple of the time that the page took.</param>
+internal sealed class SweepPace(SweepStore store, int pauseRatio)
+{
+    /// <summary>The ratio for work on one node that a user is waiting for: at least 25% of its time.</summary>
+    public const int Prompt = 3;
+
+    /// <summary>The ratio for such work that all nodes share.</summary>
+    public const int Shared = 15;
+
+    /// <summary>The ratio for periodic passes, which work for 5% of their time even if more is free.</summary>
+    public const int Routine = 19;
+
+    // Both are well below the lifetime of a claim.
+    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromSeconds(2), MaxPause = TimeSpan.FromSeconds(5);
+
+    private long _pageStartedAt = store.Time.GetTimestamp(), _checkpointAt = store.Time.GetTimestamp();
+
+    /// <summary>The total time of the pages, without the pauses.</summary>
+    public TimeSpan Worked { get; private set; }
+
+    /// <summary>Pauses after a page. Returns whether it is time to store the progress and renew the claim.</summary>
+    public async Task<bool> EndPage(CancellationToken cancel)
+    {
+        await Pause(pauseRatio, cancel).ConfigureAwait(false);
+        if (store.Time.GetElapsedTime(_checkpointAt) < CheckpointEvery) return false;
+        _checkpointAt = _pageStartedAt;
+        return true;
+    }
+
+    /// <summary>Pauses after the last page, at the ratio <see cref="Routine"/>.</summary>
+    public Task EndTask(CancellationToken cancel) => Pause(Routine, cancel);
+
+    private async Task Pause(int ratio, CancellationToken cancel)
+    {
+        var page = store.Time.GetElapsedTime(_pageStartedAt);
+        Worked += page;
+        var needed = ratio == Routine || store.Headroom is not { } headroom ? ratio : (1 / headroom.Share) - 1;
+        var pause = store.AreClientsActive ? page * Math.Min(ratio, needed) : TimeSpan.Zero;
+        await Task.Delay(pause < MaxPause ? pause : MaxPause, store.Time, cancel).ConfigureAwait(false);
+        _pageStartedAt = store.Time.GetTimestamp();
+    }
+}

@@ -1,0 +1,19 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>All background work on tables.</summary>
+internal static class TableJobs
+{
+    public static Job[] Of(DynamoDbService service) =>
+    [
+        new Replicator(service),
+        new FillJob(service),
+        new CaptureJob(service.Histories),
+        new HistoryMaintenance(service),
+        new IndexConversion(service),
+        new PassJob(service, isAwaited: true),
+        new PassJob(service, isAwaited: false),
+        new ExpiryJob(service, polls: false),
+        new ExpiryJob(service, polls: true),
+        new TablePurge(service.Store, service.Catalog),
+    ];
+}

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Dynamo.Telemetry;
+using static Dynamo.DynamoDb.ApiException;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The source of a node's <see cref="TableDirectory"/>. It needs no DynamoDB port.</summary>
+internal static class TableSummaries
+{
+    /// <summary>Makes a node's telemetry read its tables through a port.</summary>
+    public static void Attach(NodeTelemetry telemetry, INodePort node, string region)
+    {
+        var catalog = new Catalog(node, TimeProvider.System) { Region = region };
+        telemetry.Tables.Source = withHistories => Read(catalog, withHistories);
+    }
+
+    // Everything but the definitions can be in other partitions, whose failure must not hide the tables.
+    private static async Task<TableListing> Read(Catalog catalog, bool withHistories)
+    {
+        try
+        {
+            var all = await catalog.List().ConfigureAwait(false);
+            var histories = withHistories ? OrNull(ReadHistories(catalog, all)) : null;
+            var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
+            var tasks = TaskSummaries.Read(catalog.Store, all);
+            var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
+            List<TableSummary> summaries = [];
+            foreach (var table in all) summaries.Add(await Summarize(catalog, table, states).ConfigureAwait(false));
+            return new TableListing([.. summaries])
+            {
+                Tasks = await tasks.ConfigureAwait(false),
+                DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
+                Histories = histories is null ? null : await histories.ConfigureAwait(false),
+            };
+        }
+        catch (ApiException error)
+        {
+            return new TableListing([], error.Message);
+        }
+    }
+
+    private static async Task<ImmutableSortedDictionary<string, HistorySummary>> ReadHistories(
+        Catalog catalog, IEnumerable<TableDefinition> tables)
+    {
+        var sizes = await Histories.ReadSizes(catalog, tables).ConfigureAwait(false);
+        return sizes.Where(static size => size.LogBytes + size.BackupBytes > 0).ToImmutableSortedDictionary(
+            static size => size.Table, static size => new HistorySummary(size.LogBytes, size.BackupBytes),
+            StringComparer.Ordinal);
+    }
+
+    private static ImmutableArray<DamagedBackup> DamagedIn(IEnumerable<TableDefinition> archive) =>
+    [
+        .. from backup in archive
+           where backup is { IsBackup: true, Archived.Damage: not null }
+           select new DamagedBackup(backup.Name, backup.Archived!.Name, backup.BackupArn, backup.Archived.Damage!),
+    ];
+
+    private static async Task<TableSummary> Summarize(
+        Catalog catalog, TableDefinition table, Dictionary<string, SweepState>? states)
+    {
+        var statistics = states?.GetValueOrDefault(table.Id, SweepState.Initial).Statistics;
+        return new TableSummary(
+            table.Name, table.Id, table.Status, [.. table.Keys.Select(static key => key.Name)], statistics?.ItemCount,
+            statistics?.SizeBytes, table.TimeToLive?.Attribute,
+            [.. table.Indexes.Select(index => new IndexSummary(index.Name, index.IsLocal, index.IsBackfilling)
+            {
+                Kind = index.Kind,
+                HotKeyShare = statistics?.HotKeyShareOf(index),
+            })])
+        {
+            Arn = table.Arn,
+            KmsKey = table.Settings.KmsKey,
+            HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
+            Replication = await ReplicaStatus.Summarize(catalog.Store, table, TimeProvider.System.GetUtcNow())
+                .ConfigureAwait(false),
+        };
+    }
+}

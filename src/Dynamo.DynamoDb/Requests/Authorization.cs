@@ -1,0 +1,78 @@
+using Dynamo.Platform;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The permissions of one authenticated call on each table.</summary>
+/// <remarks>
+/// <see cref="RequestReader.TableNameOf"/> checks every table that a request names, before it is looked up. An
+/// operation that could reach a table in another way is closed to keys that are limited to tables, because they count
+/// only for an operation that declares <see cref="Access.ChecksTables"/>.
+/// </remarks>
+internal sealed class Authorization
+{
+    private readonly string _caller;
+    private readonly List<AccessToken> _keys;
+    private readonly Access _operation;
+
+    /// <summary>Authorizes an operation as far as is possible without its parameters.</summary>
+    /// <param name="keys">The access keys whose secret has signed the request: at least one, all with one ID.</param>
+    /// <param name="operation">The operation.</param>
+    /// <exception cref="ApiException">The keys do not allow the operation on any table.</exception>
+    public Authorization(List<AccessToken> keys, Access operation)
+        : this($"access key {keys[0].Name}", keys, operation)
+    {
+    }
+
+    /// <summary>Authorizes an operation for a token of the HTTP port, whose permission applies to all tables.</summary>
+    /// <exception cref="ApiException">The token does not allow the operation.</exception>
+    public Authorization(Grant grant, Access operation)
+        : this($"token \"{grant.Name}\"", [new AccessToken(grant.Name, grant.Permission)], operation)
+    {
+    }
+
+    private Authorization(string caller, List<AccessToken> keys, Access operation)
+    {
+        _caller = caller;
+        _keys = operation.ChecksTables ? keys : keys.FindAll(static key => key.Tables is null);
+        _operation = operation;
+        if (_keys.Count == 0) throw Denied(". This operation requires a key that is not limited to tables.");
+        DemandOnAnyTable(operation.Permission);
+    }
+
+    /// <summary>Returns whether the call has its operation's permission on a table.</summary>
+    public bool Allows(string table) => PermissionOn(table) >= _operation.Permission;
+
+    /// <summary>Throws unless the call has a permission on a table: by default, that of its operation.</summary>
+    public void Demand(string table, Right? permission)
+    {
+        var required = permission ?? _operation.Permission;
+        var held = PermissionOn(table);
+        if (held < required) throw Denied($" on the table {table}. {Shortfall(held, required)}");
+    }
+
+    /// <summary>Throws unless the call has a permission on at least one table.</summary>
+    public void DemandOnAnyTable(Right required)
+    {
+        var held = _keys.Max(static key => key.May);
+        if (held < required) throw Denied($". {Shortfall(held, required)}");
+    }
+
+    private static string Shortfall(Right held, Right required) =>
+        $"It has {NameOf(held)} permission; this operation requires {NameOf(required)} permission.";
+
+    private static string NameOf(Right right) => right == Right.None ? "no" : right.ToString().ToLowerInvariant();
+
+    private Right PermissionOn(string table) => _keys.Max(key =>
+        key.Tables is null || key.Tables.Any(pattern => TablePattern.Matches(pattern, table)) ? key.May : Right.None);
+
+    private ApiException Denied(string reason) => ApiException.AccessDenied(
+        $"The {_caller} is not authorized to perform: dynamodb:{_operation.Name}{reason}");
+}
+
+/// <summary>The name of an operation, and the permission that it requires.</summary>
+internal abstract record Access(string Name, Right Permission)
+{
+    /// <summary>Whether access keys that are limited to tables may call the operation.</summary>
+    /// <remarks>It must then check with <see cref="Authorization"/> every table that it uses or lists.</remarks>
+    public bool ChecksTables { get; init; }
+}

@@ -1,0 +1,16 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>The sizes of the sweep's steps. The simulator shrinks them, so that small tables take every path.</summary>
+/// <param name="PageSize">The most items in a page.</param>
+/// <param name="SmallTableItems">The most items of a table whose tasks run on one node.</param>
+internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_192)
+{
+    /// <summary>The age from which an index entry whose write has not arrived is fenced and deleted.</summary>
+    public TimeSpan FenceAfter { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>The fewest items in a bulk swap. Swaps take turns, so fewer are faster as parallel writes.</summary>
+    public int MinSwapItems { get; init; } = 16;
+
+    /// <summary>The time between two searches for markers of a global table to remove.</summary>
+    public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(30);
+}

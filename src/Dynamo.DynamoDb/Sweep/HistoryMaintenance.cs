@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The job for a table's history or an archived definition: checkpoints, retention and removal.</summary>
+/// <remarks>Every step is idempotent, so only the long ones take a claim.</remarks>
+internal sealed class HistoryMaintenance(DynamoDbService service)
+    : Job("Maintaining the history of the table", slots: 4)
+{
+    private const string Name = "history";
+
+    // A restore that has just chosen its checkpoint may not have placed its hold yet, nor a hold's job its definition.
+    private static readonly TimeSpan Margin = TimeSpan.FromMinutes(5);
+
+    // A deleted table's stream does not grow, so it needs less attention.
+    private static readonly TimeSpan CheckpointEvery = TimeSpan.FromMinutes(1), ArchiveEvery = TimeSpan.FromMinutes(10);
+
+    private Catalog Catalog => service.Catalog;
+
+    private SweepStore Store => service.Store;
+
+    // A change of what the table keeps takes effect at once. Otherwise the nodes take turns.
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
+        from table in await poll.WithArchive().ConfigureAwait(false)
+        where table.History is not null || !table.KeepsItems || !table.Holds.IsEmpty
+        select new JobStep(TaskKinds.History, table.Id, table.Name, async () =>
+        {
+            await Run(table, poll.Cancel).ConfigureAwait(false);
+            var interval = !table.KeepsItems && table.History?.Streams is [_, ..] ? ArchiveEvery : CheckpointEvery;
+            return interval * service.Node.Ring.Nodes.Length * (0.5 + TableRuntime.NextDouble());
+        })
+        {
+            Key = $"{table.Id} {table.History?.RecoveryDays} {table.History?.Streams.Length} {table.Holds.Length} "
+                + $"{table.KeepsItems} {table.Archived is null}",
+        };
+
+    public async Task Run(TableDefinition listed, CancellationToken cancel)
+    {
+        if (await Catalog.Reread(listed).ConfigureAwait(false) is not { } table) return;
+        table = await service.Histories.Renew(table).ConfigureAwait(false);
+        var now = await Checkpoint(table).ConfigureAwait(false);
+        table = await service.Histories.TryFinishDisabling(table, SweepStore.Timeout).ConfigureAwait(false);
+        var abandoned = await FindAbandonedHolds(table, now).ConfigureAwait(false);
+        if (await Catalog.TryChange(table, current => Expire(current, now, abandoned)).ConfigureAwait(false)
+            is not { } expired) return;
+        table = expired;
+
+        foreach (var obsolete in table.History?.ObsoleteLogs ?? [])
+        {
+            if (!await Delete(table, obsolete, cancel).ConfigureAwait(false)) return;
+            await Catalog.TryChange(table, current => current with
+            {
+                History = current.History! with { ObsoleteLogs = current.History.ObsoleteLogs.Remove(obsolete) },
+            }).ConfigureAwait(false);
+        }
+
+        if (table.KeepsItems || table.History?.Streams is [_, ..]) await Trim(table, now, cancel).ConfigureAwait(false);
+        else if (table.History is null || await Delete(table, table.History.Log, cancel).ConfigureAwait(false))
+            await Catalog.RemoveFromArchive(table).ConfigureAwait(false);
+        if (table is { IsBackup: true, Archived.IsDeletedTable: true })
+            await new BackupVerifier(service, table).Count(cancel).ConfigureAwait(false);
+    }
+
+    // Returns the time, which is trusted if there is a log to trim.
+    private async Task<DateTimeOffset> Checkpoint(TableDefinition table)
+    {
+        if (table.History is not { } history) return service.Time.GetUtcNow();
+        var log = new TableLog(Store, table);
+        var taken = await log.TakeCheckpoint().ConfigureAwait(false);
+        if (table.IsCapturing && history.CompleteAt is null) return taken.Time;
+
+        // An idle log gets one more checkpoint, whose earlier ends let its last pages be trimmed.
+        var last = await log.CheckpointsUntil(DateTimeOffset.MaxValue).FirstOrDefaultAsync().ConfigureAwait(false);
+        if (last is null || last.Epoch != taken.Epoch || !last.Before.SequenceEqual(taken.After))
+            await log.Store(taken).ConfigureAwait(false);
+        return taken.Time;
+    }
+
+    private async Task<HashSet<string>> FindAbandonedHolds(TableDefinition table, DateTimeOffset now)
+    {
+        var old = table.Holds.Where(hold => now - hold.Since > Margin).Select(static hold => hold.Id).ToHashSet();
+        if (old.Count > 0)
+            old.ExceptWith(
+                (await Catalog.ListAll().ConfigureAwait(false)).Select(static other => other.Filling?.Id ?? ""));
+        return old;
+    }
+
+    private TableDefinition Expire(TableDefinition table, DateTimeOffset now, HashSet<string> abandoned) => table with
+    {
+        Holds = table.Holds.RemoveAll(hold => abandoned.Contains(hold.Id)),
+        History = table.History is not { } history ? null : history with
+        {
+            Streams = history.Streams.RemoveAll(
+                stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now),
+            RecoveryDays = table.Archived?.CreatedAt.AddDays(history.RecoveryDays) < now ? 0 : history.RecoveryDays,
+        },
+    };
+
+    private async Task Trim(TableDefinition table, DateTimeOffset now, CancellationToken cancel)
+    {
+        if (table.History is not { } history || !table.Holds.IsEmpty) return;
+        var forStreams = history.Streams.IsEmpty ? TimeSpan.Zero : service.StreamRetention;
+        var forRecovery = history.RecoveryDays == 0 ? TimeSpan.Zero : TimeSpan.FromDays(history.RecoveryDays) + Margin;
+        var log = new TableLog(Store, table);
+        var forPeers = await ReplicaStatus.RetentionOf(Store, table, now).ConfigureAwait(false);
+        var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers }.Max())
+            .FirstOrDefaultAsync(cancel).ConfigureAwait(false);
+        if (oldest is null) return;
+        var extent = await log.ReadExtent().ConfigureAwait(false);
+        if (!extent.IsPurged || extent.Starts.Zip(oldest.Before).Any(static pair => pair.First.Page < pair.Second.Page))
+            await Purge(table, log, oldest.Time, oldest.Before, cancel).ConfigureAwait(false);
+    }
+
+    private Task<bool> Delete(TableDefinition table, LogId log, CancellationToken cancel) =>
+        Purge(table, new TableLog(Store, table, log), DateTimeOffset.MaxValue, starts: [], cancel);
+
+    // The checkpoints go first, so that none remains whose pages are missing. Returns whether the work is complete.
+    private async Task<bool> Purge(
+        TableDefinition table, TableLog log, DateTimeOffset before, ImmutableArray<LogOffset> starts,
+        CancellationToken cancel)
+    {
+        var isDone = false;
+        await SweepClaim.Run(Store, SweepStore.ClaimKey(Name, table.Id), async claim =>
+        {
+            var hasCheckpoints = true;
+            do
+            {
+                if (hasCheckpoints)
+                    hasCheckpoints = !await log.DeleteCheckpointsBefore(before, cancel).ConfigureAwait(false);
+                isDone = !hasCheckpoints && (await log.Trim(starts).ConfigureAwait(false)).IsPurged;
+            }
+            while (!isDone && await claim.EndPage(cancel).ConfigureAwait(false));
+        }).ConfigureAwait(false);
+        return isDone;
+    }
+}

@@ -1,0 +1,42 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Starts a <see cref="TablePass"/> over the items or index entries that need one.</summary>
+/// <param name="service">The node's services.</param>
+/// <param name="isAwaited">Whether to start the passes that an index waits for, or the routine ones.</param>
+internal sealed class PassJob(DynamoDbService service, bool isAwaited)
+    : Job(isAwaited ? "Indexing the table" : "Checking the table", slots: isAwaited ? 4 : 2)
+{
+    private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(10), BackfillPoll = TimeSpan.FromSeconds(1);
+
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
+    {
+        if (poll.Tables.Count == 0) return [];
+        var (generation, conversion) = (await poll.Generation().ConfigureAwait(false), new IndexConversion(service));
+        var states = await poll.States().ConfigureAwait(false);
+        if (poll.Tables.Exists(static table => table.Indexes.Any(static index => index.IsBackfilling)))
+            poll.Next = BackfillPoll;
+
+        // A new build would make the pass over the items begin again.
+        return
+            from table in poll.Serving
+            from index in table.Indexes.Where(static index => index.Build?.State == BuildState.Ready).Prepend(null)
+            where index is not null || !conversion.IsPending(table, generation)
+            let id = index?.Build!.BucketId ?? table.Id
+            where IsDue(table, id, states.GetValueOrDefault(id, SweepState.Initial), poll)
+            let pass = new TablePass(service.Store, service.Catalog) { Tables = poll.Tables.Count, EntriesOf = index }
+            select JobStep.Of(
+                isAwaited ? TaskKinds.Backfill : TaskKinds.Check, id, table.Name, () => pass.Run(table, poll.Cancel));
+    }
+
+    private bool IsDue(TableDefinition table, string id, SweepState state, JobPoll poll)
+    {
+        if (id == table.Id && state.NeedsBackfill(table)) return isAwaited;
+        var isConverting = id == table.Id && table.Builds.Any(static build => build.State == BuildState.Filling);
+        if (isConverting != isAwaited) return false;
+
+        // One node has the first turn at a small table's routine pass, or all would compete for each claim.
+        var hasTurn = state.Statistics.ItemCount > service.Store.Limits.SmallTableItems || PartWorkers.RankOf(
+            service.Node, service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, id))) == 0;
+        return state.IsDue(service.Time.GetUtcNow() - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
+    }
+}

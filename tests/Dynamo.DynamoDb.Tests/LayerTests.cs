@@ -1,0 +1,11 @@
+namespace Dynamo.DynamoDb.Tests;
+
+public sealed class LayerTests() : LayerTest(
+    "Dynamo.DynamoDb",
+    ["Runtime", "Values", "Expressions"],
+    ["Definitions", "Requests"],
+    ["Admission", "Store", "Catalog", "History"],
+    ["Jobs"],
+    ["Calls", "Items", "Indexes", "Queries", "Security"],
+    ["Backups", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables"],
+    ["Protocol"]);

@@ -1,0 +1,90 @@
+using Dynamo.DynamoDb;
+using static Dynamo.Simulation.SimulatedTime;
+
+namespace Dynamo.Simulation.Tests;
+
+public sealed class JobRunnerTests
+{
+    private readonly List<string> _log = [];
+
+    [Fact]
+    public void A_lasting_failure_is_reported_and_so_is_the_recovery()
+    {
+        var job = new Probe { Error = ApiException.Unavailable("No majority.") };
+        Run([job], async (t, _) =>
+        {
+            await t.Cluster.Delay(55 * Second);
+            Assert.Empty(_log);
+            var task = Assert.Single(await TaskSummaries.Read(t.Service.Store, []));
+            Assert.EndsWith("No majority.", task.LastError, StringComparison.Ordinal);
+
+            await t.Cluster.Delay(30 * Second);
+            job.Error = null;
+            await t.Cluster.Delay(10 * Second);
+        });
+
+        Assert.Equal(
+            [
+                "sweep_failed: Probing orders has failed, and will be retried: No majority.",
+                "sweep_recovered: Probing orders works again.",
+            ],
+            _log);
+    }
+
+    [Fact]
+    public void A_job_that_cannot_tell_what_is_due_holds_up_no_other()
+    {
+        var (broken, other) = (new Probe { IsDue = null }, new Probe());
+        Run([broken, other], (t, _) => t.Until(() => Task.FromResult(other.Steps > 0 && _log.Count > 0)));
+        Assert.EndsWith("Unreadable.", Assert.Single(_log), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_repeating_step_pauses_until_it_is_woken_and_ends_once_it_is_not_due()
+    {
+        var job = new Probe(retryAfter: TimeSpan.FromSeconds(1));
+        Run([job], async (t, runner) =>
+        {
+            await t.Cluster.Delay(15 * Second);
+            Assert.Equal(1, job.Steps);
+            runner.Wake(job, "id");
+            await t.Cluster.Delay(Second / 10);
+            Assert.Equal(2, job.Steps);
+
+            job.IsDue = false;
+            await t.Cluster.Delay(30 * Second);
+            Assert.Equal(2, job.Steps);
+        });
+    }
+
+    private void Run(Job[] jobs, Func<QuietTables, JobRunner, Task> script) => QuietTables.Run(
+        QuietTables.Of(3, partitions: 8),
+        async t =>
+        {
+            var runner = new JobRunner(t.Service.Catalog, (_, name, message) => _log.Add($"{name}: {message}"));
+            t.Cluster.Watch(runner.Run(jobs, default));
+            await script(t, runner);
+            return true;
+        },
+        sweeps: false);
+
+    private sealed class Probe(TimeSpan? retryAfter = null) : Job("Probing", slots: 1)
+    {
+        public bool? IsDue { get; set; } = true;
+
+        public Exception? Error { get; set; }
+
+        public int Steps { get; private set; }
+
+        public override TimeSpan? RetryAfter => retryAfter;
+
+        public override ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
+            new((IsDue ?? throw new InvalidDataException("Unreadable.")) ? [new("probe", "id", "orders", Step)] : []);
+
+        private Task<TimeSpan> Step()
+        {
+            Steps++;
+            return Error is null ? Task.FromResult(TimeSpan.FromSeconds(20)) : throw Error;
+        }
+    }
+}
