@@ -1,5 +1,5 @@
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using Dynamo.Cli.Copy.Following;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Streams;
@@ -13,8 +13,6 @@ namespace Dynamo.Cli.Streams;
 internal sealed class TableWatcher(
     DynamoDbConnection connection, string table, Func<JsonElement, bool> onRecord, Action<string> onStatus)
 {
-    private const string StreamsApi = "DynamoDBStreams_20120810.";
-
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200), MaxDelay = TimeSpan.FromSeconds(5);
 
     private string _arn = "";
@@ -25,11 +23,12 @@ internal sealed class TableWatcher(
     /// <exception cref="CommandFailure">The watch cannot start, records were lost, or the stream has ended.</exception>
     public async Task Run(bool fromStart, CancellationToken cancel)
     {
+        using var streams = new StreamsClient(connection, retry: null, parallel: int.MaxValue);
         try
         {
-            var shards = await OpenCurrent(fromStart, cancel);
+            var iterators = await OpenCurrent(streams, fromStart, cancel);
             onStatus($"Watching the table {table} at {connection.Address}.");
-            if (await Follow(shards, cancel)) return;
+            if (await Follow(streams, iterators, cancel)) return;
         }
         catch (ApiException error)
         {
@@ -40,14 +39,6 @@ internal sealed class TableWatcher(
             ExitCode.Failure,
             $"The stream has ended, because it was disabled or the table {table} was deleted. No change is missing.");
     }
-
-    private static string? Text(JsonElement json, string name) => JsonInput.Member(json, name)?.ToString();
-
-    private static List<JsonElement> Elements(JsonElement json, string name) =>
-        JsonInput.Member(json, name) is { } list ? [.. JsonInput.Elements(list)] : [];
-
-    private static JsonElement Required(JsonElement json, string name) => JsonInput.Member(json, name)
-        ?? throw new CommandFailure(ExitCode.Failure, $"The node's response lacks {name}.");
 
     private string Explain(ApiException error) => error.Code switch
     {
@@ -60,22 +51,22 @@ internal sealed class TableWatcher(
     };
 
     // After a restore of the cluster, the first call on a stream replaces it.
-    private async Task<List<Shard>> OpenCurrent(bool fromStart, CancellationToken cancel)
+    private async Task<string?[]> OpenCurrent(StreamsClient streams, bool fromStart, CancellationToken cancel)
     {
         try
         {
-            return await Open(fromStart, cancel);
+            return await Open(streams, fromStart, cancel);
         }
         catch (ApiException error) when (error.Code == "ResourceNotFoundException" && _arn.Length > 0)
         {
             _arn = "";
-            return await Open(fromStart, cancel);
+            return await Open(streams, fromStart, cancel);
         }
     }
 
-    private async Task<List<Shard>> Open(bool fromStart, CancellationToken cancel)
+    private async Task<string?[]> Open(StreamsClient streams, bool fromStart, CancellationToken cancel)
     {
-        var description = Required(
+        var description = StreamsClient.Required(
             await connection.Call("DynamoDB_20120810.DescribeTable", new() { ["TableName"] = table }, cancel), "Table");
         if (JsonInput.Member(description, "StreamSpecification") is not { } specification
             || JsonInput.Member(specification, "StreamEnabled")?.ValueKind != JsonValueKind.True)
@@ -87,31 +78,20 @@ internal sealed class TableWatcher(
                 + $"--endpoint-url {connection.Address}");
         }
 
-        _arn = Required(description, "LatestStreamArn").ToString();
-        var (shards, after) = (new List<Shard>(), (string?)null);
-        do
-        {
-            var stream = Required(
-                await Call("DescribeStream", new() { ["StreamArn"] = _arn, ["ExclusiveStartShardId"] = after }, cancel),
-                "StreamDescription");
-            foreach (var shard in Elements(stream, "Shards"))
-                shards.Add(new Shard(Required(shard, "ShardId").ToString()));
-            after = Text(stream, "LastEvaluatedShardId");
-        }
-        while (after is not null);
-
-        await Task.WhenAll(shards.Select(shard => Seek(shard, fromStart ? "TRIM_HORIZON" : "LATEST", cancel)));
-        return shards;
+        _arn = StreamsClient.Required(description, "LatestStreamArn").ToString();
+        var listing = await streams.List(_arn, static () => Task.FromResult(false), cancel);
+        return await Task.WhenAll(listing.Shards.Select(
+            shard => streams.Seek(_arn, shard.Id, fromStart ? "TRIM_HORIZON" : "LATEST", null, cancel)));
     }
 
     // Returns true if the handler has ended the watch, and false at the end of the stream.
-    private async Task<bool> Follow(List<Shard> shards, CancellationToken cancel)
+    private async Task<bool> Follow(StreamsClient streams, string?[] iterators, CancellationToken cancel)
     {
         var (delay, isInterrupted) = (TimeSpan.Zero, false);
-        while (shards.Count > 0)
+        while (iterators.OfType<string>().ToList() is { Count: > 0 } open)
         {
             await Task.Delay(delay, cancel);
-            var pages = await Task.WhenAll(shards.Select(shard => Read(shard, cancel)));
+            var pages = await Task.WhenAll(open.Select(iterator => Read(streams, iterator, cancel)));
             if (isInterrupted && Array.TrueForAll(pages, static page => page.Error is null))
             {
                 onStatus("The watch has resumed.");
@@ -125,7 +105,7 @@ internal sealed class TableWatcher(
                 isInterrupted = true;
             }
 
-            shards.RemoveAll(static shard => shard.Iterator is null);
+            iterators = Array.ConvertAll(pages, static page => page.Next);
             delay = Array.Exists(pages, static page => page.Records.Count > 0) ? TimeSpan.Zero
                 : !isInterrupted ? PollInterval
                 : TimeSpan.FromTicks(Math.Clamp(2 * delay.Ticks, PollInterval.Ticks, MaxDelay.Ticks));
@@ -134,36 +114,18 @@ internal sealed class TableWatcher(
         return false;
     }
 
-    private async Task<Page> Read(Shard shard, CancellationToken cancel)
+    private static async Task<Page> Read(StreamsClient streams, string iterator, CancellationToken cancel)
     {
         try
         {
-            var response = await Call("GetRecords", new() { ["ShardIterator"] = shard.Iterator }, cancel);
-            shard.Iterator = Text(response, "NextShardIterator");
-            return new Page(Elements(response, "Records"));
+            var (records, next) = await streams.Read(iterator, cancel);
+            return new Page(records, next);
         }
         catch (CommandFailure failure) when (failure.ExitCode is ExitCode.Unreachable or ExitCode.Unavailable)
         {
-            return new Page([], failure.Message);
+            return new Page([], iterator, failure.Message);
         }
     }
 
-    private async Task Seek(Shard shard, string type, CancellationToken cancel)
-    {
-        var request = new JsonObject { ["StreamArn"] = _arn, ["ShardId"] = shard.Id, ["ShardIteratorType"] = type };
-        shard.Iterator = Text(await Call("GetShardIterator", request, cancel), "ShardIterator");
-    }
-
-    private Task<JsonElement> Call(string operation, JsonObject parameters, CancellationToken cancel) =>
-        connection.Call(StreamsApi + operation, parameters, cancel);
-
-    private sealed record Page(List<JsonElement> Records, string? Error = null);
-
-    private sealed class Shard(string id)
-    {
-        public string Id => id;
-
-        /// <summary>The position of the next read; null at the end of the shard.</summary>
-        public string? Iterator { get; set; }
-    }
+    private sealed record Page(List<JsonElement> Records, string? Next, string? Error = null);
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Copy.Following;
@@ -94,7 +95,7 @@ internal sealed class ShardCursor(ShardPosition position, long readUntil, string
     // Returns null if the shard needs a new iterator.
     private async Task<List<KeyRecord>?> Read(StreamsClient streams, string arn, CancellationToken cancel)
     {
-        List<KeyRecord> records = [];
+        List<JsonElement> records = [];
         try
         {
             iterator ??= await Seek(streams, arn, cancel);
@@ -110,7 +111,7 @@ internal sealed class ShardCursor(ShardPosition position, long readUntil, string
             iterator = null;
         }
 
-        return records;
+        return records.ConvertAll(StreamsClient.KeyOf);
     }
 
     // After an export, the reading starts with the oldest records, which are expiring all the time.

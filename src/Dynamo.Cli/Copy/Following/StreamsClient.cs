@@ -15,9 +15,9 @@ internal sealed record ShardListing(string Status, List<ListedShard> Shards, lon
 /// <summary>The part of a stream record that every view type has. The time is in Unix seconds.</summary>
 internal sealed record KeyRecord(Item Key, string Sequence, long Time, bool IsExpiry);
 
-/// <summary>The calls of the DynamoDB Streams API, with retries of throttling and other transient failures.</summary>
+/// <summary>The calls of the DynamoDB Streams API. Given a policy, it retries transient failures.</summary>
 /// <remarks>Each throws an <see cref="ApiException"/> if the source rejects it.</remarks>
-internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetry retry, int parallel) : IDisposable
+internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetry? retry, int parallel) : IDisposable
 {
     /// <summary>The error code for a stream that the source repeatedly fails to describe, without a reason.</summary>
     public const string Undescribable = "Undescribable";
@@ -79,18 +79,20 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
     }
 
     /// <summary>Returns a page of records and the next iterator, which is null at the end of a closed shard.</summary>
-    public async Task<(List<KeyRecord> Records, string? Next)> Read(string iterator, CancellationToken cancel)
+    public async Task<(List<JsonElement> Records, string? Next)> Read(string iterator, CancellationToken cancel)
     {
         var page = await Retry(token => Call("GetRecords", new() { ["ShardIterator"] = iterator }, token), cancel);
-        var records =
-            from record in Elements(page, "Records")
-            let change = Required(record, "dynamodb")
-            select new KeyRecord(
-                Item.Read(Required(change, "Keys")), Required(change, "SequenceNumber").ToString(),
-                Time(change, "ApproximateCreationDateTime") ?? DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
-                IsExpiry: Text(record, "eventName") == "REMOVE"
-                    && JsonInput.Member(record, "userIdentity") is { } user && Text(user, "Type") == "Service");
-        return ([.. records], Text(page, "NextShardIterator"));
+        return (Elements(page, "Records"), Text(page, "NextShardIterator"));
+    }
+
+    public static KeyRecord KeyOf(JsonElement record)
+    {
+        var change = Required(record, "dynamodb");
+        return new KeyRecord(
+            Item.Read(Required(change, "Keys")), Required(change, "SequenceNumber").ToString(),
+            Time(change, "ApproximateCreationDateTime") ?? DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
+            IsExpiry: Text(record, "eventName") == "REMOVE"
+                && JsonInput.Member(record, "userIdentity") is { } user && Text(user, "Type") == "Service");
     }
 
     public void Dispose()
@@ -108,11 +110,12 @@ internal sealed class StreamsClient(DynamoDbConnection connection, TransientRetr
     private static List<JsonElement> Elements(JsonElement json, string name) =>
         JsonInput.Member(json, name) is { } list ? [.. JsonInput.Elements(list)] : [];
 
-    private static JsonElement Required(JsonElement json, string name) =>
+    public static JsonElement Required(JsonElement json, string name) =>
         JsonInput.Member(json, name) ?? throw ApiException.Serialization($"The response lacks {name}.");
 
     private async Task<JsonElement> Retry(Func<CancellationToken, Task<JsonElement>> call, CancellationToken cancel)
     {
+        if (retry is null) return await call(cancel);
         while (true)
         {
             try
