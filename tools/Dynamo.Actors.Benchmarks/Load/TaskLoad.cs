@@ -14,17 +14,11 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
 
     /// <summary>Runs a closed loop in which each worker has its own keys, and stops at its first failure.</summary>
     /// <param name="operation">Performs an operation on the key with the given index.</param>
-    public Task RunClosedLoop(Func<BenchOperation, int, Task> operation) =>
-        Measure(() => Task.WhenAll(Enumerable.Range(0, plan.InFlight).Select(worker => Task.Run(async () =>
-        {
-            var random = new Random((plan.Seed * plan.InFlight) + worker);
-            var ownKeys = (int)((plan.Keys - worker + plan.InFlight - 1) / plan.InFlight);
-            while (Stopwatch.GetTimestamp() is var now && now < _times.End)
-            {
-                var (step, key) = (plan.Mix.Next(random), worker + (random.Next(ownKeys) * plan.InFlight));
-                if (!await Record(step, now, operation(step, key))) return;
-            }
-        }))));
+    public Task RunClosedLoop(Func<BenchOperation, int, Task> operation) => Run(long.MaxValue, (step, worker, random) =>
+    {
+        var ownKeys = (int)((plan.Keys - worker + plan.InFlight - 1) / plan.InFlight);
+        return operation(step, worker + (random.Next(ownKeys) * plan.InFlight));
+    });
 
     /// <summary>
     /// Runs a closed loop until the plan's time is over or <paramref name="count"/> operations have started. Each
@@ -32,21 +26,8 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
     /// </summary>
     /// <param name="count">The maximum number of operations.</param>
     /// <param name="operation">Performs an operation for the worker with the given index.</param>
-    public Task RunWorkers(long count, Func<BenchOperation, int, Task> operation) => Measure(async () =>
-    {
-        var started = 0L;
-        await Task.WhenAll(Enumerable.Range(0, plan.InFlight).Select(worker => Task.Run(async () =>
-        {
-            var random = new Random((plan.Seed * plan.InFlight) + worker);
-            while (Stopwatch.GetTimestamp() is var now && now < _times.End)
-            {
-                if (Interlocked.Increment(ref started) > count) return;
-                var step = plan.Mix.Next(random);
-                if (!await Record(step, now, operation(step, worker))) return;
-            }
-        })));
-        if (started > count) _elapsed = _times.Elapsed;
-    });
+    public Task RunWorkers(long count, Func<BenchOperation, int, Task> operation) =>
+        Run(count, (step, worker, _) => operation(step, worker));
 
     /// <summary>Records failures that were detected outside of the operations.</summary>
     public void Fail(string error, long count)
@@ -61,11 +42,21 @@ internal sealed class TaskLoad(LoadPlan plan, string program)
         plan.Rate == 0 ? null : plan.Rate, _tally.Over(_elapsed ?? plan.Length), Apart: null,
         _processorTime.TotalSeconds, LoadSeconds: null);
 
-    private async Task Measure(Func<Task> load)
+    private async Task Run(long count, Func<BenchOperation, int, Random, Task> operation)
     {
-        var before = Environment.CpuUsage.TotalTime;
+        var (before, started) = (Environment.CpuUsage.TotalTime, 0L);
         _times.Start();
-        await load();
+        await Task.WhenAll(Enumerable.Range(0, plan.InFlight).Select(worker => Task.Run(async () =>
+        {
+            var random = new Random((plan.Seed * plan.InFlight) + worker);
+            while (Stopwatch.GetTimestamp() is var now && now < _times.End)
+            {
+                if (Interlocked.Increment(ref started) > count) return;
+                var step = plan.Mix.Next(random);
+                if (!await Record(step, now, operation(step, worker, random))) return;
+            }
+        })));
+        if (started > count) _elapsed = _times.Elapsed;
         _processorTime = Environment.CpuUsage.TotalTime - before;
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Dynamo.Chaos.Tables;
 
 namespace Dynamo.Actors.Benchmarks.Tables;
 
@@ -10,9 +11,7 @@ namespace Dynamo.Actors.Benchmarks.Tables;
 internal sealed class JsonConnection(Uri node) : IDisposable
 {
     private readonly string _headers = $"Host: {node.Authority}\r\nContent-Type: application/x-amz-json-1.0\r\n"
-        + "X-Amz-Date: 20260101T000000Z\r\nAuthorization: AWS4-HMAC-SHA256 "
-        + "Credential=bench/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host;x-amz-date, "
-        + $"Signature={new string('0', 64)}\r\n";
+        + $"X-Amz-Date: 20260101T000000Z\r\nAuthorization: {RawRequest.Authorization}\r\n";
 
     private Socket? _socket;
     private byte[] _output = [], _input = new byte[16 << 10];

@@ -39,6 +39,9 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>The DynamoDB endpoints of the initial members, comma-separated.</summary>
     public string DynamoDbUrls => string.Join(',', Enumerable.Range(0, _initialMembers).Select(_bed.DynamoDbUrl));
 
+    /// <summary>The DynamoDB endpoints of the initial members.</summary>
+    public Uri[] TableNodes => [.. DynamoDbUrls.Split(',').Select(static url => new Uri(url))];
+
     private IReadOnlyList<string> Launcher { get; init; } = [];
 
     /// <summary>Starts nodes and waits until each reaches all others.</summary>

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Bench.Scenarios.Availability;
 using Dynamo.Cli.Paper;
 using Dynamo.Simulation;
 
@@ -62,8 +62,6 @@ internal static class CapacityScenario
     {
         private static readonly TableWorkload Table = new(hasStream: false) { ValueBytes = ItemBytes };
 
-        private Uri[] Nodes => [.. Enumerable.Range(0, size).Select(node => new Uri(fleet.DynamoDbUrlOf(node)))];
-
         public static async Task<Cluster> Start(BenchEnvironment env, int size, CancellationToken cancel)
         {
             // Twelve processes would otherwise spend the cores on recompiling their code, and on spinning.
@@ -75,12 +73,12 @@ internal static class CapacityScenario
             var cluster = new Cluster(fleet, disk, size);
             try
             {
-                await using var setup = new BalancedLoad(Table, cluster.Nodes, size * ItemsPerNode);
-                await Table.Create(setup, cluster.Nodes[0], cancel);
+                using var calls = new HttpCalls(fleet.TableNodes, cancel);
+                await Table.Create(calls);
 
                 // The sweep's first pass finds the table empty, so the next one is due in about a minute.
                 await Task.Delay(TimeSpan.FromSeconds(15), cancel);
-                await setup.Fill(size, cancel);
+                await Table.Fill(calls, size * ItemsPerNode);
                 disk.SetReadDelay(TimeSpan.FromMilliseconds(1));
 
                 // The processes compile the request path now, instead of during the measurement.
@@ -97,7 +95,7 @@ internal static class CapacityScenario
         public async Task<Sample> Measure(int seconds, CancellationToken cancel)
         {
             // After the pass that counts the items, the sweep rests for 200 times as long.
-            using var calls = new TableCalls(fleet, cancel);
+            using var calls = new HttpCalls(fleet.TableNodes, cancel);
             while ((await calls.Call("DescribeTable", $"'TableName':'{Table.Name}'"))
                 .GetProperty("Table").GetProperty("ItemCount").GetInt32() == 0)
             {
@@ -116,10 +114,9 @@ internal static class CapacityScenario
 
         private async Task<Sample> Load(string name, int seconds, CancellationToken cancel)
         {
-            using var load = new ColdLoad(Table, Nodes, size * ItemsPerNode, cancel);
-            return await load.Closed(
-                name, seconds, size * InFlightPerNode,
-                () => Random.Shared.Next(100) < PutPercent ? load.Put() : load.Get());
+            using var calls = new HttpCalls(fleet.TableNodes, cancel);
+            return await Loop.Closed(name, size * InFlightPerNode, seconds, _ => Table.Send(
+                calls, calls.AnyNode, Random.Shared.Next(size * ItemsPerNode), Random.Shared.Next(100) >= PutPercent));
         }
     }
 }

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Bench.Scenarios.Availability;
+using Dynamo.Chaos.Tables;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -52,27 +54,55 @@ internal static class ColdScenario
             .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
         var (table, items) = (new TableWorkload(hasStream: false), env.Peers.Keys ?? DefaultItems);
         HttpWorkload workload = isTable ? table : new BucketWorkload();
-        await using (var fill = new BalancedLoad(workload, nodes, items))
-        {
-            if (isTable) await fill.Prepare(() => table.CreateTable(nodes[0]), cancel);
-            else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
-            await fill.Start(env.Nodes, cancel);
-            await Task.Delay(TimeSpan.FromSeconds(Math.Max(1, env.WarmUp - FlushSeconds)), cancel);
-        }
-
-        using var load = new ColdLoad(workload, nodes, items, cancel);
-        await load.BesideScan("", seconds: 1);
-        await load.Closed("", FlushSeconds - 1, InFlight, load.Get);
-        yield return await load.Closed("gets without delay", env.Seconds, InFlight, load.Get);
+        using var calls = new HttpCalls(nodes, cancel, timeoutSeconds: 100);
+        if (isTable) await table.Create(calls);
+        else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
+        await workload.Fill(calls, items);
+        await Mixed("", Math.Max(1, env.WarmUp - FlushSeconds));
+        await BesideScan("", seconds: 1);
+        await Closed("", FlushSeconds - 1, isGet: true);
+        yield return await Closed("gets without delay", env.Seconds, isGet: true);
 
         disk.SetReadDelay(TimeSpan.FromMilliseconds(1));
 
         // Slow reads take other code paths, which the runtime has yet to compile.
-        await load.Closed("", env.Seconds, InFlight, load.Get);
-        yield return await load.Closed("gets", env.Seconds, InFlight, load.Get);
-        yield return await load.BesideScan("cached item beside scan", env.Seconds);
-        yield return await load.Open("mixed", env.Seconds, perSecond: 500, i => i % 2 == 0 ? load.Get() : load.Put());
-        yield return await load.Closed("puts", env.Seconds, InFlight, load.Put);
+        await Closed("", env.Seconds, isGet: true);
+        yield return await Closed("gets", env.Seconds, isGet: true);
+        yield return await BesideScan("cached item beside scan", env.Seconds);
+        yield return await Mixed("mixed", env.Seconds);
+        yield return await Closed("puts", env.Seconds, isGet: false);
         fleet.CheckAlive();
+
+        Task<string?> Send(bool isGet) => workload.Send(calls, calls.AnyNode, Random.Shared.Next(items), isGet);
+
+        Task<Sample> Closed(string name, int seconds, bool isGet) =>
+            Loop.Closed(name, InFlight, seconds, _ => Send(isGet));
+
+        Task<Sample> Mixed(string name, int seconds) => Open(name, seconds, perSecond: 500, i => Send(i % 2 == 0));
+
+        async Task<Sample> Open(string name, int seconds, int perSecond, Func<int, Task<string?>> request)
+        {
+            var (record, end) = (new EventRecord(), Task.Delay(TimeSpan.FromSeconds(seconds), cancel));
+            await Loop.Open(perSecond, end, (i, due) => record.Add(RequestOutcome.Of(() => request(i), due)));
+            return record.ToSample(name);
+        }
+
+        // Reads one item, while one client scans the table or lists the bucket.
+        async Task<Sample> BesideScan(string name, int seconds)
+        {
+            var reads = Open(name, seconds, perSecond: 100, _ => workload.Send(calls, calls.AnyNode, 0, isGet: true));
+            var (pages, page) = (0, JsonElement.Parse("{}"));
+            for (; !reads.IsCompleted; pages++)
+            {
+                var start = page.TryGetProperty("LastEvaluatedKey", out var key) ? $",\"ExclusiveStartKey\":{key}" : "";
+                var request = isTable
+                    ? RawRequest.Call(calls.AnyNode, "Scan", $$"""{"TableName":"{{table.Name}}"{{start}} }""")
+                    : new(HttpMethod.Get, new Uri(calls.AnyNode, $"/buckets/{BucketWorkload.Bucket}/keys?keys=true"));
+                var error = await calls.Send(request, body => (page = JsonElement.Parse(body)).GetPropertyCount() > 0);
+                if (error is not null) throw new BenchException($"The scan failed: {error}");
+            }
+
+            return (await reads).With(("scan_requests", pages));
+        }
     }
 }

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
@@ -28,7 +28,7 @@ internal static class IndexKindsScenario
         var inserted = items;
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
-        using var calls = new TableCalls(fleet, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
         string[] kinds = [Colocated, Partitioned];
         foreach (var kind in kinds)
         {
@@ -59,18 +59,13 @@ internal static class IndexKindsScenario
 
         async Task<Sample> Measure(string kind, Workload workload, double seconds)
         {
-            var (before, clock, count) = (await CountMessages(), Stopwatch.StartNew(), 0);
-            await calls.ForEach(InFlight, InFlight, async _ =>
+            var before = await CountMessages();
+            var sample = await Loop.Closed($"{kind} {workload.Name}", InFlight, seconds, async _ =>
             {
-                for (; clock.Elapsed.TotalSeconds < seconds; Interlocked.Increment(ref count))
-                {
-                    var members = workload.Of(Random.Shared.Next(items));
-                    await calls.Call(workload.Operation, $"'TableName':'{kind}',{members}");
-                }
+                await calls.Call(workload.Operation, $"'TableName':'{kind}',{workload.Of(Random.Shared.Next(items))}");
+                return null;
             });
-            return new Sample(
-                $"{kind} {workload.Name}", (Sample.OpsPerSecond, count / clock.Elapsed.TotalSeconds),
-                (Messages, (double)(await CountMessages() - before) / count));
+            return sample.With((Messages, (await CountMessages() - before) / sample.Figures["requests"]));
         }
 
         async Task<long> CountMessages() =>

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Beds;
 
@@ -21,13 +21,9 @@ internal static class PlacesScenario
     {
         using var bed = Make();
         await using var fleet = await Start(env, bed, cancel);
-        using var http = new HttpClient(bed.HttpHandler());
+        using var http = new HttpCalls([], cancel, handler: bed.HttpHandler());
         foreach (var quorum in (int[])[1, 2])
-        {
-            using var set = new StringContent($$$"""{"props":{"r":{{{quorum}}},"w":{{{quorum}}}}}""", Encoding.UTF8, "application/json");
-            using var answer = await http.PutAsync(new Uri($"{fleet.UrlOf(0)}/buckets/of{quorum}/props"), set, cancel);
-            answer.EnsureSuccessStatusCode();
-        }
+            await fleet.SetBucketProperties($"of{quorum}", $$"""{"r":{{quorum}},"w":{{quorum}}}""", cancel);
 
         for (var zone = 0; zone < Zones; zone++)
         {
@@ -41,9 +37,8 @@ internal static class PlacesScenario
                     ["--bucket", $"of{quorum}", "--keys", "1000", "--rate", $"{PerSecond}", "--warm-up", $"{WarmUp}"], cancel, bed: bed);
                 yield return Sample.Of($"{name}, client", report);
                 var load = new PacedHttp(http, urls, $"?r={quorum}&w={quorum}");
-                await load.Run(PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
-                await load.Run(PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
-                yield return load.Sample($"{name}, http");
+                await load.Run("", PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
+                yield return await load.Run($"{name}, http", PerSecond, TimeSpan.FromSeconds(env.Seconds), cancel);
                 fleet.CheckAlive();
             }
         }
@@ -55,11 +50,12 @@ internal static class PlacesScenario
         using var bed = Make();
         await using var fleet = await Start(env, bed, cancel);
         Join(bed, Bad, 0);
-        using var http = new HttpClient(bed.HttpHandler());
+        using var http = new HttpCalls([], cancel, handler: bed.HttpHandler());
         var (before, load) = (Unreachable(env), new PacedHttp(http, UrlsOf(fleet, 0)));
-        await load.Run(PerSecond, TimeSpan.FromSeconds(env.LongSeconds * 10), cancel);
+        var sample = await load.Run(
+            "places with losses", PerSecond, TimeSpan.FromSeconds(env.LongSeconds * 10), cancel);
         fleet.CheckAlive();
-        yield return load.Sample("places with losses").With(("called_unreachable", Unreachable(env) - before));
+        yield return sample.With(("called_unreachable", Unreachable(env) - before));
     }
 
     /// <summary>Writes on both sides of a temporary zone partition and counts lost writes.</summary>
@@ -68,12 +64,14 @@ internal static class PlacesScenario
         const int away = Zones - 1;
         using var bed = Make();
         await using var fleet = await Start(env, bed, cancel);
-        using var outside = new HttpClient(bed.HttpHandler());
-        using var inside = new HttpClient(bed.HttpHandler(away * (Nodes / Zones)));
+        using var outside = new HttpCalls([], cancel, handler: bed.HttpHandler());
+        using var inside = new HttpCalls([], cancel, handler: bed.HttpHandler(away * (Nodes / Zones)));
         var (others, those) = (new PacedHttp(outside, UrlsOf(fleet, 0)), new PacedHttp(inside, UrlsOf(fleet, away)));
         var length = TimeSpan.FromSeconds(env.LongSeconds);
-        await Task.WhenAll(others.Run(PerSecond, length / 4, cancel), those.Run(PerSecond, length / 4, cancel));
-        var running = Task.WhenAll(others.Run(PerSecond, length, cancel), those.Run(PerSecond, length, cancel));
+        await Task.WhenAll(others.Run("", PerSecond, length / 4, cancel), those.Run("", PerSecond, length / 4, cancel));
+        var running = Task.WhenAll(
+            others.Run("others while a zone is cut off", PerSecond, length, cancel),
+            those.Run("the zone that is cut off", PerSecond, length, cancel));
         await Task.Delay(length / 4, cancel);
         for (var node = 0; node <= Nodes; node++)
             foreach (var cut in NodesOf(away).Where(cut => ZoneOf(node) != away))
@@ -84,15 +82,13 @@ internal static class PlacesScenario
 
         await Task.Delay(length / 2, cancel);
         Join(bed, Far, 0);
-        await running;
+        var samples = await running;
         await fleet.WhenConnected(Nodes, cancel);
         await fleet.Until(async () => await fleet.Stats(cancel) is { InFlight: 0 }, "hints are still pending", cancel);
         fleet.CheckAlive();
-        yield return await Judge("others while a zone is cut off", others);
-        yield return await Judge("the zone that is cut off", those);
-
-        async Task<Sample> Judge(string name, PacedHttp load) =>
-            load.Sample(name).With(("written", load.Written.Count), ("lost", await load.Lost(outside, fleet.UrlOf(Nodes / Zones), cancel)));
+        foreach (var (sample, load) in samples.Zip([others, those]))
+            yield return sample.With(
+                ("written", load.Written.Count), ("lost", await load.Lost(outside, fleet.UrlOf(Nodes / Zones))));
     }
 
     private static NamespaceTestbed Make() =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios;
@@ -25,7 +26,7 @@ internal static class QueueScenario
         var batches = (env.Peers.Keys ?? DefaultDeletes) / Batch;
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
-        using var calls = new TableCalls(fleet, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
         await calls.Call("CreateTable", """
             'TableName':'queue','BillingMode':'PAY_PER_REQUEST',
             'KeySchema':[{'AttributeName':'pk','KeyType':'HASH'},{'AttributeName':'sk','KeyType':'RANGE'}],

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Bench.Scenarios.Availability;
 
@@ -39,18 +40,17 @@ internal static class ResizeScenario
         var (members, items) = (env.Nodes, env.Peers.Keys ?? DefaultItems);
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, members, env.Engine, cancel, more: members);
-        var nodes = Enumerable.Range(0, members).Select(node => new Uri(fleet.DynamoDbUrlOf(node))).ToArray();
-        await using var setup = new BalancedLoad(Table, nodes, items);
-        await Table.Create(setup, nodes[0], cancel);
-        await setup.Fill(members, cancel);
-        var events = new ClusterEvents(env, fleet, setup, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
+        await Table.Create(calls, items);
+        await using var idle = new BalancedLoad(Table, fleet.TableNodes, items);
+        var events = new ClusterEvents(env, fleet, idle, cancel);
         for (var i = 0; i < members; i++) await events.StageJoin();
-        await Measure(nodes, items, Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel), cancel);
+        await Measure(calls, items, Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel));
         foreach (var change in (string[])[Grow, Shrink])
         {
             for (var i = 0; i < members && change == Shrink; i++) await events.StageLeave();
             var began = Stopwatch.GetTimestamp();
-            foreach (var (record, kind) in (await Measure(nodes, items, Commit(), cancel)).Zip(Kinds))
+            foreach (var (record, kind) in (await Measure(calls, items, Commit())).Zip(Kinds))
             {
                 await record.Save(env.Logs, $"{change} {kind.Name}", cancel);
                 yield return record.ToSample($"{change} {kind.Name}");
@@ -69,26 +69,15 @@ internal static class ResizeScenario
     }
 
     // Sends the kinds of requests in turn, and measures each from the time at which it was due.
-    private static async Task<EventRecord[]> Measure(Uri[] nodes, int items, Task until, CancellationToken cancel)
+    private static async Task<EventRecord[]> Measure(HttpCalls calls, int items, Task until)
     {
-        using var http = BalancedLoad.Client(timeoutSeconds: 30);
-        var (records, sent) = (Array.ConvertAll(Kinds, static _ => new EventRecord()), new List<Task>());
-        for (var due = Stopwatch.GetTimestamp(); !until.IsCompleted; due += Stopwatch.Frequency / PerSecond)
-        {
-            while (Stopwatch.GetTimestamp() < due) await Task.Delay(2, cancel);
-            sent.Add(Send(sent.Count % Kinds.Length, due));
-        }
-
-        await Task.WhenAll([until, .. sent]);
+        var records = Array.ConvertAll(Kinds, static _ => new EventRecord());
+        await Loop.Open(PerSecond, until, (i, due) =>
+            records[i % Kinds.Length].Add(RequestOutcome.Of(() => Send(i % Kinds.Length), due)));
         return records;
 
-        async Task Send(int kind, long due)
-        {
-            records[kind].Begin();
-            var (lag, now) = (Stopwatch.GetElapsedTime(due), DateTime.UtcNow);
-            var request = Kinds[kind].Request(nodes[Random.Shared.Next(nodes.Length)], Random.Shared.Next(items));
-            var error = await BalancedLoad.Send(http, request, Kinds[kind].IsRead ? HttpWorkload.HasItem : null);
-            records[kind].End(new RequestOutcome(now - lag, lag, Stopwatch.GetElapsedTime(due), error));
-        }
+        Task<string?> Send(int kind) => calls.Send(
+            Kinds[kind].Request(calls.AnyNode, Random.Shared.Next(items)),
+            Kinds[kind].IsRead ? HttpWorkload.HasItem : null);
     }
 }

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Tables;
 
@@ -38,12 +38,13 @@ internal static class RestoreScenario
         yield return await Measure("restore", fleet.Until(
             async () => await RestoreCheck.TryRestore(sdk, 0, request) || Fail(), "the restore has not finished",
             cancel, Load.MaxWait));
-        await CheckCount(Restored);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
+        await calls.CheckCount($"'TableName':'{Restored}'", items);
 
         var files = Path.Combine(env.Data, "export");
         yield return await MeasureTool("export", "--table", Restored, "--to", files);
         yield return await MeasureTool("import", "--table", Imported, "--from", files);
-        await CheckCount(Imported);
+        await calls.CheckCount($"'TableName':'{Imported}'", items);
 
         bool Fail() => sdk.UnexpectedResponses.FirstOrDefault() is { } error ? throw new BenchException(error) : false;
 
@@ -74,19 +75,6 @@ internal static class RestoreScenario
         }
 
         double LargestNode() => Enumerable.Range(0, env.Nodes).Max(node => MebibytesOf(fleet.ProcessOf(node)));
-
-        async Task CheckCount(string table)
-        {
-            var (scan, count) = (new ScanRequest(table) { Select = Select.COUNT, ConsistentRead = true }, 0L);
-            do
-            {
-                var page = await sdk.Repeat(0, client => client.ScanAsync(scan), $"{table} cannot be scanned", cancel);
-                count += page.Count ?? 0;
-                scan.ExclusiveStartKey = page.LastEvaluatedKey;
-            }
-            while (scan.ExclusiveStartKey is not null);
-            if (count != items) throw new BenchException($"The table {table} has {count} items instead of {items}.");
-        }
     }
 
     // Returns the resident memory, or 0 after the process has exited.

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Bench.Scenarios.Availability;
 
@@ -38,10 +39,9 @@ internal static class StreamsScenario
             yield return await session.Measure($"put {table}", Puts(table), cancel);
 
         var workload = new TableWorkload(hasStream: true);
-        Uri[] nodes = [.. fleet.DynamoDbUrls.Split(',').Select(static url => new Uri(url))];
-        await using var load = new BalancedLoad(workload, nodes, items);
-        await load.Prepare(() => workload.CreateTable(nodes[0]), cancel);
-        await load.Start(env.Nodes, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
+        await workload.Create(calls, items);
+        await using var load = new BalancedLoad(workload, fleet.TableNodes, items).Begin(env.Nodes);
         foreach (var sample in await Delays(env with { Seconds = 3 * env.Seconds }, fleet, load, cancel))
             yield return sample;
 
@@ -49,7 +49,7 @@ internal static class StreamsScenario
         await Task.Delay(Flush, cancel);
         var before = await Processors(fleet, env.LongSeconds / 6, cancel);
         for (var i = 0; i < IdleStreams; i++)
-            await load.Prepare(() => workload.CreateTable(nodes[0], $"idle{i}"), cancel);
+            await new TableWorkload(hasStream: true) { Name = $"idle{i}" }.Create(calls);
         var after = await Processors(fleet, env.LongSeconds, cancel);
         yield return new Sample(Idle, (Sample.Processors, after), (AddedProcessors, after - before));
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
-using Dynamo.Bench.Scenarios.Availability;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -30,14 +30,14 @@ internal static class TasksScenario
         var items = env.Peers.Keys ?? DefaultItems;
         await using var fleet = await NodeFleet.Start(
             env with { ServesDynamoDb = true }, env.Nodes, env.Engine, cancel);
-        using var calls = new TableCalls(fleet, cancel);
-        await using var small = await Create("small", items / 40);
-        await using var large = await Create("large", items);
-        await using var other = await Create("other", 1_000);
-        await other.Fill(env.Nodes, cancel);
-        await small.Fill(env.Nodes, cancel);
+        using var calls = new HttpCalls(fleet.TableNodes, cancel);
+        TableWorkload small = Table("small"), large = Table("large"), neighbour = Table("other");
+        await large.Create(calls);
+        await neighbour.Create(calls, 1_000);
+        await small.Create(calls, items / 40);
+        await using var other = new BalancedLoad(neighbour, fleet.TableNodes, 1_000) { PerSecond = 200 };
         var before = await EnableRecovery("small");
-        for (var i = 0; i < Overwrites; i++) await small.Fill(env.Nodes, cancel);
+        for (var i = 0; i < Overwrites; i++) await small.Fill(calls, items / 40);
         for (var (i, began) = (0, Stopwatch.GetTimestamp()); Elapsed(began) < env.WarmUp / 3.0; i++)
             await RestoreTo("small", $"warm-up-{i}", before);
 
@@ -48,7 +48,7 @@ internal static class TasksScenario
         yield return await Measure(Undo, () => RestoreTo("small", "earlier", before));
         await calls.CheckCount("'TableName':'earlier'", items / 40);
 
-        yield return await Measure(Loading, () => large.Fill(env.Nodes, cancel));
+        yield return await Measure(Loading, () => large.Fill(calls, items));
         var loaded = await EnableRecovery("large");
         while (await fleet.IsBusy(cancel)) fleet.CheckAlive();
         yield return await Measure(Restore, () => RestoreTo("large", "restored", loaded));
@@ -59,13 +59,7 @@ internal static class TasksScenario
         await other.Stop();
         await calls.CheckCount("'TableName':'large','IndexName':'by-key'", items);
 
-        async Task<BalancedLoad> Create(string name, int count)
-        {
-            var workload = new TableWorkload(hasStream: false) { Name = name };
-            var load = new BalancedLoad(workload, calls.Nodes, count) { PerSecond = 200 };
-            await workload.Create(load, calls.Nodes[0], cancel);
-            return load;
-        }
+        static TableWorkload Table(string name) => new(hasStream: false) { Name = name };
 
         // Returns the member of a restore request for the present state.
         async Task<string> EnableRecovery(string table)

@@ -14,11 +14,6 @@ internal sealed class SdkConnections : IDisposable
 {
     private const string FailedCondition = "ConditionalCheckFailed";
 
-    // A node without access keys checks only the form of a signature.
-    private static readonly string Authorization =
-        "AWS4-HMAC-SHA256 Credential=chaos/20260101/us-east-1/dynamodb/aws4_request, "
-        + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
-
     private readonly HttpClient _http;
     private readonly AmazonDynamoDBClient[] _clients;
     private readonly SortedSet<string> _unexpected = new(StringComparer.Ordinal);
@@ -108,12 +103,8 @@ internal sealed class SdkConnections : IDisposable
     /// <summary>Sends a request with any <c>X-Amz-Target</c>. Returns null if it fails.</summary>
     public async Task<JsonElement?> SendJson(int node, string operation, object body)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, _clients[node].Config.ServiceURL);
-        request.Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body));
-        request.Content.Headers.ContentType = new("application/x-amz-json-1.0");
-        request.Headers.Add("X-Amz-Target", operation);
-        request.Headers.Add("X-Amz-Date", "20260101T000000Z");
-        request.Headers.TryAddWithoutValidation("Authorization", Authorization);
+        using var request = RawRequest.Call(
+            new Uri(_clients[node].Config.ServiceURL), operation, JsonSerializer.Serialize(body));
         try
         {
             using var response = await _http.SendAsync(request);

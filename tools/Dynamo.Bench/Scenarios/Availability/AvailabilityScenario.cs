@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Availability;
@@ -51,13 +52,15 @@ internal static class AvailabilityScenario
         var nodes = Enumerable.Range(0, env.Nodes + joins)
             .Select(node => new Uri(isTable ? fleet.DynamoDbUrlOf(node) : fleet.UrlOf(node))).ToArray();
         var table = target == FullTable ? TableWorkload.Full : new TableWorkload(hasStream: false);
-        await using var load = new BalancedLoad(
-            isTable ? table : new BucketWorkload(), nodes, env.Peers.Keys ?? DefaultItems);
+        HttpWorkload workload = isTable ? table : new BucketWorkload();
+        using var calls = new HttpCalls(nodes[..env.Nodes], cancel);
+        await using var load = new BalancedLoad(workload, nodes, env.Peers.Keys ?? DefaultItems);
         var events = new ClusterEvents(env, fleet, load, cancel);
         await events.WhenSafeToStop();
-        if (isTable) await table.Create(load, nodes[0], cancel);
+        if (isTable) await table.Create(calls);
         else await fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, cancel);
-        await load.Start(env.Nodes, cancel);
+        await workload.Fill(calls, env.Peers.Keys ?? DefaultItems);
+        load.Begin(env.Nodes);
         await Pause(env.WarmUp, cancel);
 
         foreach (var name in env.Events)
@@ -92,10 +95,10 @@ internal static class AvailabilityScenario
         BenchEnvironment env, [EnumeratorCancellation] CancellationToken cancel)
     {
         await using var etcd = await EtcdCluster.Start(env, EtcdMembers, cancel);
-        await using var load = new BalancedLoad(
-            new EtcdWorkload(), [.. etcd.Urls.Split(',').Select(static url => new Uri(url))],
-            Math.Min(env.Peers.Keys ?? DefaultItems, MaxEtcdItems));
-        await load.Start(EtcdMembers, cancel);
+        Uri[] nodes = [.. etcd.Urls.Split(',').Select(static url => new Uri(url))];
+        var (workload, items) = (new EtcdWorkload(), Math.Min(env.Peers.Keys ?? DefaultItems, MaxEtcdItems));
+        using (var calls = new HttpCalls(nodes, cancel)) await workload.Fill(calls, items);
+        await using var load = new BalancedLoad(workload, nodes, items).Begin(EtcdMembers);
 
         // etcd is compiled ahead of time, so only the load generator needs a warm-up.
         await Pause(env.WarmUp / 4.0, cancel);

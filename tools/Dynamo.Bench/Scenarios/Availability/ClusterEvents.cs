@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 using Dynamo.Chaos.Beds;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Availability;
@@ -16,7 +17,7 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
     /// <summary>The overload lasts twice the seconds, and the recovery from a restart three times.</summary>
     public static readonly Schedule Schedule = new(Rounds: 1, Turns: 2, Seconds: 10, WarmUp: 40);
 
-    private readonly Uri[] _nodes = [.. fleet.DynamoDbUrls.Split(',').Select(static url => new Uri(url))];
+    private readonly Uri[] _nodes = fleet.TableNodes;
     private readonly int _items = env.Peers.Keys ?? 20_000;
     private readonly TableWorkload _plain = new(hasStream: false) { Name = "plain", HasFeatures = true };
     private readonly TableWorkload _full = TableWorkload.Full;
@@ -44,17 +45,12 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
 
     private async IAsyncEnumerable<Sample> Run()
     {
-        foreach (var table in (TableWorkload[])[_plain, _full])
-        {
-            await using var setup = new BalancedLoad(table, _nodes, _items);
-            await table.Create(setup, _nodes[0], cancel);
-            await setup.Fill(env.Nodes, cancel);
-        }
-
+        using var calls = new HttpCalls(_nodes, cancel);
+        await _plain.Create(calls, _items);
+        await _full.Create(calls, _items);
         await Puts("", _full, PeakClients, env.WarmUp * 0.7);
-        await ClosedLoop.Run(
-            "", _nodes, PeakClients, env.WarmUp * 0.2, node => _full.Get(node, Random.Shared.Next(_items)));
-        await ClosedLoop.Run("", _nodes, env.Nodes, env.WarmUp * 0.1, _plain.Scan);
+        await Flood("", PeakClients, env.WarmUp * 0.2, node => _full.Get(node, Random.Shared.Next(_items)));
+        await Flood("", env.Nodes, env.WarmUp * 0.1, _plain.Scan);
         var peak = 0.0;
         for (var turn = 0; turn < env.Turns; turn++)
         {
@@ -76,7 +72,7 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
         await Task.Delay(TimeSpan.FromSeconds(1), cancel);
         foreach (var name in (string[])[Writers, Scanners])
         {
-            var busy = ClosedLoop.Run(name, _nodes, PeakClients, env.Seconds, name == Writers ? Batch : _plain.Scan);
+            var busy = Flood(name, PeakClients, env.Seconds, name == Writers ? Batch : _plain.Scan);
             yield return await Record($"next to {name}", load, () => busy);
             yield return await busy;
         }
@@ -105,14 +101,17 @@ internal sealed class OverloadScenario(BenchEnvironment env, NodeFleet fleet, Ca
     }
 
     private Task<Sample> Puts(string name, TableWorkload table, int clients, double seconds) =>
-        ClosedLoop.Run(name, _nodes, clients, seconds, node => table.Put(node, Random.Shared.Next(_items)));
+        Flood(name, clients, seconds, node => table.Put(node, Random.Shared.Next(_items)));
 
-    private BalancedLoad Start(int perSecond, double getShare)
+    private async Task<Sample> Flood(string name, int clients, double seconds, Func<Uri, HttpRequestMessage> request)
     {
-        var load = new BalancedLoad(_full, _nodes, _items) { PerSecond = perSecond, GetShare = getShare };
-        load.Begin(env.Nodes);
-        return load;
+        using var calls = new HttpCalls(_nodes, cancel);
+        return await Loop.Closed(
+            name, clients, seconds, client => calls.Send(request(_nodes[client % _nodes.Length])), isOverload: true);
     }
+
+    private BalancedLoad Start(int perSecond, double getShare) =>
+        new BalancedLoad(_full, _nodes, _items) { PerSecond = perSecond, GetShare = getShare }.Begin(env.Nodes);
 
     private async Task<Sample> Record(string name, BalancedLoad load, Func<Task> during)
     {

@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
 using Dynamo.Bench.Processes;
 
 namespace Dynamo.Bench.Scenarios.Availability;
 
 /// <summary>Measures the cost, the lag and the catch-up of a global table in two regions 80 ms apart.</summary>
 internal sealed class RegionsScenario(
-    BenchEnvironment env, NodeFleet east, NodeFleet west, HttpClient http, CancellationToken cancel)
+    BenchEnvironment env, NodeFleet east, NodeFleet west, HttpCalls http, CancellationToken cancel)
 {
     private const string Regional = "puts with a stream", Global = "puts with a replica";
     private const string Lag = "replica lag", CatchUp = "replica catch-up", P99 = "p99_ms", Seconds = "seconds";
@@ -18,7 +19,7 @@ internal sealed class RegionsScenario(
 
     private static readonly TimeSpan OneWay = TimeSpan.FromMilliseconds(40), Poll = TimeSpan.FromMilliseconds(50);
 
-    private readonly Uri[] _nodes = [.. east.DynamoDbUrls.Split(',').Select(static url => new Uri(url))];
+    private readonly Uri[] _nodes = east.TableNodes;
     private readonly Uri _remote = new(west.DynamoDbUrlOf(0));
     private readonly TableWorkload _regional = new(hasStream: true), _global = new(hasStream: true) { Name = "global" };
     private int _lastProbe = Items;
@@ -35,7 +36,7 @@ internal sealed class RegionsScenario(
         await using var west = await Start("west", "east", toEast);
         _ = toEast.Forward(new Uri(east.DynamoDbUrlOf(0)).Port);
         _ = toWest.Forward(new Uri(west.DynamoDbUrlOf(0)).Port);
-        using var http = BalancedLoad.Client(timeoutSeconds: 15);
+        using var http = new HttpCalls(east.TableNodes, cancel, timeoutSeconds: 15);
         var scenario = new RegionsScenario(env, east, west, http, cancel);
         await foreach (var sample in scenario.Run(isCut => toEast.IsCut = toWest.IsCut = isCut)) yield return sample;
 
@@ -50,14 +51,10 @@ internal sealed class RegionsScenario(
 
     private async IAsyncEnumerable<Sample> Run(Action<bool> cut)
     {
-        foreach (var table in (TableWorkload[])[_global, _regional])
-        {
-            await using var setup = new BalancedLoad(table, _nodes, Items);
-            await table.Create(setup, _nodes[0], cancel);
-            if (table == _global) await setup.Prepare(() => table.AddReplica(_nodes[0], "west"), cancel);
-            await setup.Fill(env.Nodes, cancel);
-        }
-
+        await _global.Create(http);
+        await http.Insist(node => _global.AddReplica(node, "west"));
+        await _global.Fill(http, Items);
+        await _regional.Create(http, Items);
         await Probe();
         await Puts("", _global, env.WarmUp);
         await using (var load = Start(_global))
@@ -89,12 +86,8 @@ internal sealed class RegionsScenario(
         }
     }
 
-    private BalancedLoad Start(TableWorkload table)
-    {
-        var load = new BalancedLoad(table, _nodes, Items) { PerSecond = PerSecond, GetShare = 0 };
-        load.Begin(env.Nodes);
-        return load;
-    }
+    private BalancedLoad Start(TableWorkload table) =>
+        new BalancedLoad(table, _nodes, Items) { PerSecond = PerSecond, GetShare = 0 }.Begin(env.Nodes);
 
     // The CPU time is that of the region that is written to.
     private async Task<Sample> Puts(string name, TableWorkload table, double seconds)
@@ -122,10 +115,10 @@ internal sealed class RegionsScenario(
     private async Task<double> Probe()
     {
         var item = ++_lastProbe;
-        if (await BalancedLoad.Send(http, _global.Put(_nodes[0], item), isComplete: null) is { } error)
+        if (await http.Send(_global.Put(_nodes[0], item)) is { } error)
             throw new BenchException($"A put has failed: {error}");
         var clock = Stopwatch.StartNew();
-        while (await BalancedLoad.Send(http, _global.Get(_remote, item), HttpWorkload.HasItem) is not null)
+        while (await http.Send(_global.Get(_remote, item), HttpWorkload.HasItem) is not null)
         {
             if (clock.Elapsed.TotalMinutes > 5) throw new BenchException("An item has not reached the other region.");
             await Task.Delay(Poll, cancel);

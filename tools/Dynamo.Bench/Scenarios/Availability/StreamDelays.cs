@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Dynamo.Bench.Loads;
 using Dynamo.Chaos;
 using Dynamo.Chaos.Tables;
 

@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Text;
+using static Dynamo.Chaos.Tables.RawRequest;
 
-namespace Dynamo.Bench.Scenarios.Availability;
+namespace Dynamo.Bench.Loads;
 
 /// <summary>The HTTP requests that read and write numbered items in one kind of store.</summary>
 internal abstract class HttpWorkload
@@ -26,8 +27,16 @@ internal abstract class HttpWorkload
     /// <summary>Returns whether a successful response to a get is large enough to contain the item.</summary>
     public static bool HasItem(byte[] response) => response.Length >= DefaultValueBytes;
 
-    /// <summary>Returns whether a successful response to a batch reports items that were not written.</summary>
-    public virtual bool IsPartial(byte[] response) => false;
+    /// <summary>Gets or puts an item once, and returns the error or null.</summary>
+    public Task<string?> Send(HttpCalls calls, Uri node, int item, bool isGet) =>
+        isGet ? calls.Send(Get(node, item), HasItem) : calls.Send(Put(node, item));
+
+    /// <summary>Writes the items below a count.</summary>
+    public Task Fill(HttpCalls calls, int items)
+    {
+        var batches = Enumerable.Range(0, items).Chunk(Batches.Items).ToList();
+        return calls.ForEach(batches.Count, Batches.InFlight, i => calls.Insist(node => PutBatch(node, batches[i])));
+    }
 
     protected string Value() => Letters.Substring(Random.Shared.Next(Letters.Length - ValueBytes), ValueBytes);
 
@@ -58,10 +67,6 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
           "KeySchema":[{"AttributeName":"group","KeyType":"HASH"}]}],
         """;
 
-    private static readonly string Authorization =
-        "AWS4-HMAC-SHA256 Credential=bench/20260101/us-east-1/dynamodb/aws4_request, "
-        + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
-
     /// <summary>A table with a stream, point-in-time recovery, TTL and a global index.</summary>
     public static TableWorkload Full => new(hasStream: true) { HasFeatures = true };
 
@@ -74,18 +79,23 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
     /// <summary>Whether the table has TTL and a global index, and with a stream also recovery.</summary>
     public bool HasFeatures { get; init; }
 
-    /// <summary>Creates the table and turns its features on.</summary>
-    public async Task Create(BalancedLoad load, Uri node, CancellationToken cancel)
+    /// <summary>Creates the table, turns its features on, and writes a number of items.</summary>
+    public async Task Create(HttpCalls calls, int items = 0)
     {
-        await load.Prepare(() => CreateTable(node, Name), cancel);
-        if (!HasFeatures) return;
-        await Update("TimeToLive", """ "TimeToLiveSpecification":{"Enabled":true,"AttributeName":"expires"}""");
-        if (!hasStream) return;
-        await Update(
-            "ContinuousBackups", """ "PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":true}""");
+        await Change("CreateTable", $$"""
+            "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
+            "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}], {{(HasFeatures ? Index : "")}}
+            "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"} {{(HasFeatures ? GroupAttribute : "")}}]
+            """);
+        if (HasFeatures)
+            await Change("UpdateTimeToLive", "'TimeToLiveSpecification':{'Enabled':true,'AttributeName':'expires'}");
+        if (HasFeatures && hasStream)
+            await Change(
+                "UpdateContinuousBackups", "'PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':true}");
+        await Fill(calls, items);
 
-        Task Update(string setting, string member) =>
-            load.Prepare(() => Call(node, $"Update{setting}", $$"""{"TableName":"{{Name}}",{{member}} }"""), cancel);
+        async Task Change(string operation, string members) =>
+            await calls.Call(operation, $"'TableName':'{Name}',{members}");
     }
 
     public HttpRequestMessage AddReplica(Uri node, string region) => Call(node, "UpdateTable", $$"""
@@ -103,12 +113,6 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
           "ExpressionAttributeValues":{":v":{"S":"{{(usesIndex ? $"g{item % 1000}" : $"k{item}")}}"} } }
         """);
 
-    public HttpRequestMessage CreateTable(Uri node, string name = Table) => Call(node, "CreateTable", $$"""
-        { "TableName":"{{name}}", "BillingMode":"PAY_PER_REQUEST", {{(hasStream ? Stream : "")}}
-          "KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}], {{(HasFeatures ? Index : "")}}
-          "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"} {{(HasFeatures ? GroupAttribute : "")}}] }
-        """);
-
     public override HttpRequestMessage Get(Uri node, int item) =>
         Call(node, "GetItem", $$"""{"TableName":"{{Name}}","ConsistentRead":true,"Key":{"pk":{"S":"k{{item}}"} } }""");
 
@@ -121,23 +125,12 @@ internal sealed class TableWorkload(bool hasStream) : HttpWorkload
         return Call(node, "BatchWriteItem", $$"""{"RequestItems":{"{{Name}}":[{{puts}}]} }""");
     }
 
-    public override bool IsPartial(byte[] response) => response.AsSpan().IndexOf("\"PutRequest\""u8) >= 0;
-
     private string Item(int item)
     {
         var sent = hasStream ? $$""" "{{Sent}}":{"N":"{{Stopwatch.GetTimestamp()}}"},""" : "";
         var expires = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds();
         var indexed = HasFeatures ? $$""" "group":{"S":"g{{item % 1000}}"},"expires":{"N":"{{expires}}"},""" : "";
         return $$""" "Item":{"pk":{"S":"k{{item}}"},{{sent}}{{indexed}}"payload":{"S":"{{Value()}}"} }""";
-    }
-
-    private static HttpRequestMessage Call(Uri node, string operation, string json)
-    {
-        var request = Request(HttpMethod.Post, node, "application/x-amz-json-1.0", json);
-        request.Headers.TryAddWithoutValidation("X-Amz-Target", $"DynamoDB_20120810.{operation}");
-        request.Headers.TryAddWithoutValidation("X-Amz-Date", "20260101T000000Z");
-        request.Headers.TryAddWithoutValidation("Authorization", Authorization);
-        return request;
     }
 }
 

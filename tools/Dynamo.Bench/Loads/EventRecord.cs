@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Dynamo.Bench.Figures;
 
-namespace Dynamo.Bench.Scenarios.Availability;
+namespace Dynamo.Bench.Loads;
 
 /// <summary>The outcome of one request.</summary>
 /// <param name="Due">The UTC time at which it was scheduled.</param>
@@ -10,7 +11,17 @@ namespace Dynamo.Bench.Scenarios.Availability;
 /// <param name="Error">The node, operation and error, or null on success.</param>
 /// <param name="HitKilledNode">Whether it failed at a killed node that was not ready again yet.</param>
 internal readonly record struct RequestOutcome(
-    DateTime Due, TimeSpan Lag, TimeSpan Latency, string? Error = null, bool HitKilledNode = false);
+    DateTime Due, TimeSpan Lag, TimeSpan Latency, string? Error = null, bool HitKilledNode = false)
+{
+    /// <summary>Times a request from the <see cref="Stopwatch"/> timestamp at which it was due, or from now.</summary>
+    public static async Task<RequestOutcome> Of(Func<Task<string?>> request, long? due = null)
+    {
+        var began = due ?? Stopwatch.GetTimestamp();
+        var (lag, now) = (Stopwatch.GetElapsedTime(began), DateTime.UtcNow);
+        var error = await request();
+        return new RequestOutcome(now - lag, lag, Stopwatch.GetElapsedTime(began), error);
+    }
+}
 
 /// <summary>The requests that were scheduled during one event. Thread-safe.</summary>
 internal sealed class EventRecord
@@ -22,13 +33,22 @@ internal sealed class EventRecord
 
     public bool HasRequestsInFlight => Volatile.Read(ref _inFlight) > 0;
 
-    public void Begin() => Interlocked.Increment(ref _inFlight);
+    public int Count => _outcomes.Count;
 
-    public void End(RequestOutcome outcome)
+    public void Add(RequestOutcome outcome) => _outcomes.Enqueue(outcome);
+
+    /// <summary>Adds a request in flight, and returns whether it has succeeded.</summary>
+    public async Task<bool> Add(Task<RequestOutcome> request)
     {
-        _outcomes.Enqueue(outcome);
+        Interlocked.Increment(ref _inFlight);
+        Add(await request);
         Interlocked.Decrement(ref _inFlight);
+        return (await request).Error is null;
     }
+
+    /// <summary>Returns a quantile of the latencies, in milliseconds.</summary>
+    public double Permille(long rank) => _outcomes.Select(static o => o.Latency.TotalMilliseconds).Order()
+        .ElementAtOrDefault((int)(((rank * Count) - 1) / 1000));
 
     /// <summary>Adds a step of the event to the timeline.</summary>
     public void Note(DateTime at, string text) => _notes.Enqueue((at, text));
@@ -36,18 +56,15 @@ internal sealed class EventRecord
     /// <summary>Summarizes the event. The latencies include those of failed requests.</summary>
     public Sample ToSample(string name)
     {
-        double[] sorted = [.. _outcomes.Select(static o => o.Latency.TotalMilliseconds).Order()];
         var errors = new SortedDictionary<string, long>(StringComparer.Ordinal);
         foreach (var (error, count) in Errors(_outcomes.Where(static o => !o.HitKilledNode))) errors[error] = count;
         var sample = new Sample(
-            name, ("requests", sorted.Length), ("failed", errors.Values.Sum()), ("p50_ms", Permille(500)),
-            ("p99_ms", Permille(990)), (P999, Permille(999)), ("max_ms", sorted[^1]),
-            ("client_max_lag_ms", _outcomes.Max(static o => o.Lag.TotalMilliseconds)));
+            name, ("requests", Count), ("failed", errors.Values.Sum()), ("p50_ms", Permille(500)),
+            ("p99_ms", Permille(990)), (P999, Permille(999)), ("max_ms", Permille(1000)),
+            ("client_max_lag_ms", _outcomes.DefaultIfEmpty().Max(static o => o.Lag.TotalMilliseconds)));
         var atKilledNode = _outcomes.Count(static o => o.HitKilledNode);
         if (atKilledNode > 0) sample = sample.With(("failed_at_killed_node", atKilledNode));
         return sample with { Errors = errors };
-
-        double Permille(long rank) => sorted[((rank * sorted.Length) - 1) / 1000];
     }
 
     /// <summary>Writes the timeline to a new file in a directory.</summary>
