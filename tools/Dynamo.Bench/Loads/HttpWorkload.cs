@@ -8,7 +8,7 @@ namespace Dynamo.Bench.Loads;
 internal abstract class HttpWorkload
 {
     private const int DefaultValueBytes = 1000;
-    private static readonly string Letters = Random.Shared.GetString("abcdefghijklmnopqrstuvwxyz", 1 << 16);
+    private static readonly string Letters = Random.Shared.GetString("abcdefghijklmnopqrstuvwxyz", 1 << 19);
 
     public abstract string HealthPath { get; }
 

@@ -136,6 +136,7 @@ internal sealed record Scenario(
         },
         ResizeScenario.Scenario,
         CapacityScenario.Scenario,
+        .. PressureScenarios.All,
         new(
             "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
             JournalScenario.Round)
@@ -262,6 +263,7 @@ internal sealed record Scenario(
         .. RegionsScenario.Limits,
         .. TasksScenario.Limits,
         QueueScenario.Limit,
+        PressureScenarios.Limit,
         .. OverloadScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
