@@ -231,6 +231,8 @@ public sealed class EmbeddedMember : DataTypeStore, IAsyncDisposable
         BearerToken = options.HttpToken,
         Certificate = options.HttpCertificate,
         CertificatePassword = options.HttpCertificatePassword,
+        S3 = options.S3,
+        Offsite = options.Offsite,
         RequireStartTls = options.RiakRequiresTls,
         Log = options.Log is { } log ? new HttpLog(log) : NullLogger.Instance,
     };

@@ -52,6 +52,12 @@ public sealed record EmbeddedOptions
     /// <remarks>At least one is required if both <see cref="HttpToken"/> and <see cref="DynamoDbPort"/> are set.</remarks>
     public IReadOnlyList<AccessKey> DynamoDbAccessKeys { get; init; } = [];
 
+    /// <summary>The S3 server for exports, imports and off-site backups; null for none.</summary>
+    internal Platform.S3Settings? S3 { get; init; }
+
+    /// <summary>The settings of off-site backups; null if they have no location.</summary>
+    internal Platform.OffsiteSettings? Offsite { get; init; }
+
     /// <summary>The cluster's region, for <see cref="EmbeddedCluster.ConnectRegion"/>; us-east-1 by default.</summary>
     public string Region { get; init; } = TableDefinition.DefaultRegion;
 

@@ -61,6 +61,12 @@ public sealed record HttpOptions
     /// <summary>The origins of the web pages that may call the DynamoDB port. Other ports ignore them.</summary>
     internal IReadOnlyList<string> CorsOrigins { get; init; } = [];
 
+    /// <summary>The S3 server for exports, imports and off-site backups; null for none.</summary>
+    internal Platform.S3Settings? S3 { get; init; }
+
+    /// <summary>The settings of off-site backups; null if they have no location.</summary>
+    internal Platform.OffsiteSettings? Offsite { get; init; }
+
     internal ConnectionLimiter Connections { get; init; } = ConnectionLimiter.Shared;
 
     /// <summary>A security warning to log at startup, or "" if there is none.</summary>

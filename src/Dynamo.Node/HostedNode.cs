@@ -156,6 +156,8 @@ public sealed class HostedNode : IAsyncDisposable
             CertificatePassword = _config.HttpCertificatePassword,
             CertificateKeyFile = _config.HttpCertificateKeyFile,
             CorsOrigins = _config.DynamoDbCorsOrigins,
+            S3 = _config.S3,
+            Offsite = _config.Offsite,
             RequireStartTls = _config.RiakRequiresTls,
             MaxConcurrentRequests = _config.HttpMaxConcurrent,
             MaxValueBytes = _config.Node.Settings.MaxValueBytes,
@@ -197,6 +199,7 @@ public sealed class HostedNode : IAsyncDisposable
             Secret = key.Secret,
             SecretFile = key.File,
             Tables = key.Tables,
+            S3Prefixes = key.S3Prefixes,
         };
 
     private void ConnectActorsToHttp()

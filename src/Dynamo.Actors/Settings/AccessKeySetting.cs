@@ -12,13 +12,16 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
 {
     private const string Key = "dynamo.dynamodb.access-keys";
     private static readonly TokenListSyntax Syntax =
-        new(Key, "id", "secret", "SHOP_SECRET") { OtherFields = ["tables"] };
+        new(Key, "id", "secret", "SHOP_SECRET") { OtherFields = ["tables", "s3-prefixes"] };
 
     /// <summary>The table names, or prefixes followed by <c>*</c>, that the permission covers; null for all.</summary>
     public IReadOnlyList<string>? Tables { get; init; }
 
     /// <summary>Whether the entry's field <c>tables</c> was an optional substitution that is undefined.</summary>
     internal bool HasUnsetTables { get; init; }
+
+    /// <summary>The locations that the access key's exports and imports may use.</summary>
+    internal IReadOnlyList<ObjectLocation> S3Prefixes { get; init; } = [];
 
     /// <summary>Returns the ID and permission, never the secret.</summary>
     public override string ToString() => $"{Id} may {May}";
@@ -52,7 +55,8 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
     {
         foreach (var (id, may, secret, file) in TokenSetting.Read(entry, Syntax, reader, errors))
         {
-            var tables = TablesOf(entry);
+            var tables = ListOf(entry, "tables");
+            var locations = (ListOf(entry, "s3-prefixes") ?? []).Select(ObjectLocation.Parse).ToList();
             var isUnset = reader.UnsetFields.GetValueOrDefault(entry.GetObject())?.Contains("tables") == true;
             var prefix = $"{Key} has the entry \"{id}\"";
             if (!AccessKeyId.IsValid(id))
@@ -61,16 +65,25 @@ public sealed record AccessKeySetting(string Id, string May, string Secret, stri
                 errors.Add($"{prefix}; its field 'tables' must be a list such as [orders, \"shop-*\"].");
             else if (tables?.FirstOrDefault(static table => !TablePattern.IsValid(table)) is { } invalid)
                 errors.Add($"{prefix} with the table \"{invalid}\", which must be {TablePattern.Rule}.");
+            else if (locations.Exists(static location => location?.Bucket is null || location.Path.Contains('*')))
+                errors.Add($"{prefix}; its field 's3-prefixes' must be a list such as [\"s3://data/exports\"].");
+            else if (locations.Count > 0 && may != "administer")
+                errors.Add($"{prefix} with 's3-prefixes', but exports and imports need the permission administer.");
             else
-                yield return new AccessKeySetting(id, may, secret, file) { Tables = tables, HasUnsetTables = isUnset };
+                yield return new AccessKeySetting(id, may, secret, file)
+                {
+                    Tables = tables,
+                    HasUnsetTables = isUnset,
+                    S3Prefixes = locations.OfType<ObjectLocation>().ToArray(),
+                };
         }
     }
 
     // A field of any other form is an empty list, and so an error: it must not leave the key unlimited.
-    private static string[]? TablesOf(HoconValue entry) =>
-        !entry.GetObject().Items.TryGetValue("tables", out var tables) ? null : tables.Values switch
+    private static string[]? ListOf(HoconValue entry, string field) =>
+        !entry.GetObject().Items.TryGetValue(field, out var value) ? null : value.Values switch
         {
-            [HoconArray list] => [.. list.Select(static table => table.GetString() ?? "")],
+            [HoconArray list] => [.. list.Select(static element => element.GetString() ?? "")],
             [HoconLiteral text] and not [HoconNull] => text.Value.Split(',', StringSplitOptions.TrimEntries),
             _ => [],
         };

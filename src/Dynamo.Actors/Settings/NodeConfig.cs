@@ -49,6 +49,12 @@ public sealed record NodeConfig
     /// <summary>The cluster's region, and the peers of its global tables.</summary>
     internal RegionSetting Region { get; init; } = RegionSetting.Default;
 
+    /// <summary>The S3 server for exports, imports and off-site backups; null for none.</summary>
+    internal S3Settings? S3 { get; init; }
+
+    /// <summary>The settings of off-site backups; null if they have no location.</summary>
+    internal OffsiteSettings? Offsite { get; init; }
+
     /// <summary>Whether the HTTP port requires a token.</summary>
     internal bool HasToken => HttpToken is not null || HttpTokenFile.Length > 0 || HttpTokens.Length > 0;
 
@@ -210,6 +216,8 @@ public sealed record NodeConfig
         var requiresToken = token is not null || tokenFile.Length > 0 || tokens.Count > 0;
         var region = RegionSetting.Read(reader, errors);
         var (dynamoDbPort, accessKeys) = AccessKeySetting.Read(reader, requiresToken, errors);
+        var (s3, offsite) =
+            ObjectStorageSetting.Read(reader, isEncrypted: storage.EncryptionKeyFile is not null, accessKeys, errors);
         var corsOrigins = CorsSetting.Read(reader, errors);
         var concurrent = reader.Number("dynamo.http.max-concurrent", 1, 1_000_000);
         var drain = reader.Duration("dynamo.http.drain-timeout", TimeSpan.Zero, TimeSpan.FromHours(1));
@@ -248,6 +256,8 @@ public sealed record NodeConfig
             RiakPort = (int?)riakPort,
             RiakRequiresTls = riakRequiresTls,
             Region = region,
+            S3 = s3,
+            Offsite = offsite,
             DynamoDbPort = dynamoDbPort,
             DynamoDbAccessKeys = [.. accessKeys],
             DynamoDbCorsOrigins = corsOrigins,

@@ -11,7 +11,6 @@ internal sealed record RegionSetting(string Name, IReadOnlyList<PeerRegion> Peer
     public const string PeersKey = "dynamo.dynamodb.peers";
 
     private const string NameKey = "dynamo.dynamodb.region";
-    private const int SecretPollMilliseconds = 1000;
 
     public static RegionSetting Default { get; } = new("us-east-1", []);
 
@@ -49,38 +48,14 @@ internal sealed record RegionSetting(string Name, IReadOnlyList<PeerRegion> Peer
         return new PeerRegion(name, [.. endpoints.OfType<Uri>()])
         {
             KeyId = id,
-            Secret = file.Length == 0 ? () => secret : OpenSecret($"{key}.access-key.secret-file", file, errors),
+            Secret = file.Length == 0 ? () => secret
+                : ReloadedSecret.Open($"{key}.access-key.secret-file", file, errors),
             Authorities = ReadAuthorities(reader, $"{key}.ca-file", errors),
         };
     }
 
     private static Uri? UrlOf(string? text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" } ? url : null;
-
-    private static Func<string> OpenSecret(string key, string path, List<string> errors)
-    {
-        if (ReloadableFile<TokenFile>.Open(path, TokenFile.Parse, out var error)
-            is not { Current.Tokens: [_, ..] } file)
-        {
-            errors.Add($"{key}: the file {path} {(string.IsNullOrEmpty(error) ? "has no secret" : error)}.");
-            return static () => "";
-        }
-
-        var polledAt = 0L;
-        return () =>
-        {
-            lock (file)
-            {
-                if (Environment.TickCount64 - polledAt >= SecretPollMilliseconds)
-                {
-                    polledAt = Environment.TickCount64;
-                    file.Poll(out _);
-                }
-
-                return file.Current.Tokens.FirstOrDefault("");
-            }
-        };
-    }
 
     private static ReloadableFile<X509Certificate2Collection>? ReadAuthorities(
         SettingsReader reader, string key, List<string> errors)

@@ -21,10 +21,14 @@ public sealed record AccessKey(string Id, Right May)
     /// </remarks>
     public IReadOnlyList<string>? Tables { get; init; }
 
+    /// <summary>The locations that the access key's exports and imports may use.</summary>
+    internal IReadOnlyList<Platform.ObjectLocation> S3Prefixes { get; init; } = [];
+
     /// <summary>Returns the ID and permission level, never the secret.</summary>
     public override string ToString() => $"{Id} may {May}";
 
-    internal AccessToken ToToken() => new(Id, May) { Token = Secret, File = SecretFile, Tables = Tables?.ToArray() };
+    internal AccessToken ToToken() =>
+        new(Id, May) { Token = Secret, File = SecretFile, Tables = Tables?.ToArray(), S3Prefixes = S3Prefixes };
 
     /// <summary>Returns an error message if the key cannot be used, otherwise null.</summary>
     internal string? Validate() =>

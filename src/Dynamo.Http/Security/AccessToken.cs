@@ -14,6 +14,9 @@ public sealed record AccessToken(string Name, Right May)
     /// <summary>The table patterns of a DynamoDB access key that is held as a token; null for all tables.</summary>
     internal string[]? Tables { get; init; }
 
+    /// <summary>The locations that the access key's exports and imports may use.</summary>
+    internal IReadOnlyList<Platform.ObjectLocation> S3Prefixes { get; init; } = [];
+
     /// <summary>Returns the name and permission level, never the token.</summary>
     public override string ToString() => $"{Name} may {May}";
 

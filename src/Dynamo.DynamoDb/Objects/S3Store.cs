@@ -1,0 +1,135 @@
+using System.Buffers;
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Amazon.S3;
+using Amazon.S3.Model;
+using Dynamo.Platform;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Objects in an S3 bucket, through requests that every S3-compatible server supports.</summary>
+internal sealed class S3Store(S3Connection connection, ObjectLocation location, S3Headers headers) : IObjectStore
+{
+    private const int ReadBytes = 64 << 10;
+
+    public string Location => location.ToString();
+
+    public Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel) => connection.Send(
+        location, "write", key,
+        (client, idle) => client.PutObjectAsync(
+            new PutObjectRequest
+            {
+                BucketName = location.Bucket,
+                Key = KeyOf(key),
+                InputStream =
+                    new Upload(MemoryMarshal.TryGetArray(content, out var bytes) ? bytes : content.ToArray(), idle),
+                UseChunkEncoding = false,
+#pragma warning disable CA5351 // S3 prescribes MD5, which only detects damage in transit.
+                MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
+#pragma warning restore CA5351
+                ExpectedBucketOwner = headers.BucketOwner,
+                ServerSideEncryptionMethod = headers.Encryption,
+                ServerSideEncryptionKeyManagementServiceKeyId = headers.KmsKeyId,
+            },
+            idle.Token),
+        cancel);
+
+    public Task<byte[]?> Get(string key, CancellationToken cancel) => Download(key, new GetObjectRequest(), cancel);
+
+    public async Task<byte[]> GetRange(StoredObject listed, long offset, int count, CancellationToken cancel)
+    {
+        var request = new GetObjectRequest { ByteRange = new(offset, offset + count - 1), EtagToMatch = listed.ETag };
+        var content = await Download(listed.Key, request, cancel).ConfigureAwait(false);
+        return content?.Length == count ? content : throw ObjectStoreException.Changed(this, listed.Key);
+    }
+
+    public async IAsyncEnumerable<StoredObject> List(string prefix, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var request = new ListObjectsV2Request
+        {
+            BucketName = location.Bucket,
+            Prefix = location.KeyOf(ObjectStoreException.RequirePrefix(prefix)),
+            ExpectedBucketOwner = headers.BucketOwner,
+        };
+        do
+        {
+            var page = await connection.Send(
+                location, "list", prefix, (client, idle) => client.ListObjectsV2Async(request, idle.Token), cancel)
+                .ConfigureAwait(false);
+
+            // The SDK reads any web page as an empty listing.
+            if (page.Name is null || page is { IsTruncated: true, NextContinuationToken: null or "" })
+                throw connection.NotS3();
+
+            // Consoles create an empty object for each folder.
+            foreach (var entry in (page.S3Objects ?? []).Where(static entry => !entry.Key.EndsWith('/')))
+            {
+                yield return new StoredObject(
+                    entry.Key[location.KeyOf("").Length..], entry.Size ?? 0, entry.ETag,
+                    entry.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch);
+            }
+
+            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+        }
+        while (request.ContinuationToken is not null);
+    }
+
+    public Task Delete(string key, CancellationToken cancel) => connection.Send(
+        location, "delete", key,
+        (client, idle) => OrMissing(client.DeleteObjectAsync(
+            new() { BucketName = location.Bucket, Key = KeyOf(key), ExpectedBucketOwner = headers.BucketOwner },
+            idle.Token)),
+        cancel);
+
+    private static async Task<T?> OrMissing<T>(Task<T> request)
+        where T : class
+    {
+        try
+        {
+            return await request.ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception error)
+            when (error is { ErrorCode: "NoSuchKey" } or { StatusCode: HttpStatusCode.PreconditionFailed })
+        {
+            return null;
+        }
+    }
+
+    private string KeyOf(string key) => ObjectStoreException.RequireKey(location.KeyOf(key));
+
+    private Task<byte[]?> Download(string key, GetObjectRequest request, CancellationToken cancel) => connection.Send(
+        location, "read", key,
+        async (client, idle) =>
+        {
+            request.BucketName = location.Bucket;
+            request.Key = KeyOf(key);
+            request.ExpectedBucketOwner = headers.BucketOwner;
+            using var response = await OrMissing(client.GetObjectAsync(request, idle.Token)).ConfigureAwait(false);
+            if (response is null) return null;
+            if (response.ContentLength > IObjectStore.MaxBytes) throw ObjectStoreException.TooLarge(this, key);
+            var content = new ArrayBufferWriter<byte>((int)Math.Max(response.ContentLength, 0) + ReadBytes);
+            while (await response.ResponseStream.ReadAsync(content.GetMemory(ReadBytes), idle.Token)
+                .ConfigureAwait(false) is > 0 and var count)
+            {
+                idle.Reset();
+                content.Advance(count);
+                if (content.WrittenCount > IObjectStore.MaxBytes) throw ObjectStoreException.TooLarge(this, key);
+            }
+
+            return content.WrittenSpan.ToArray();
+        },
+        cancel);
+
+    /// <summary>A request body that reports progress. In a subclass, all reads go through this overload.</summary>
+    private sealed class Upload(ArraySegment<byte> content, S3IdleTimeout idle)
+        : MemoryStream(content.Array!, content.Offset, content.Count, writable: false)
+    {
+        public override int Read(byte[] buffer, int offset, int count)
+        {
+            idle.Reset();
+            return base.Read(buffer, offset, count);
+        }
+    }
+}

@@ -1,0 +1,136 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Dynamo.Platform;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Dynamo.DynamoDb.Tests;
+
+/// <summary>The requests of the S3 client, and its reaction to servers that misbehave.</summary>
+public sealed class S3RequestTests : IAsyncLifetime
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly List<WebApplication> _servers = [];
+    private readonly List<ObjectStorage> _clients = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var client in _clients) client.Dispose();
+        foreach (var server in _servers) await server.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task An_upload_has_an_MD5_and_no_chunks_trailer_or_unrequested_encryption()
+    {
+        Dictionary<string, string> seen = [];
+        var server = await Serve(http =>
+        {
+            seen = http.Request.Headers.ToDictionary(h => h.Key.ToLowerInvariant(), h => h.Value.ToString());
+            seen["path"] = http.Request.Path;
+            return http.Request.Body.CopyToAsync(Stream.Null);
+        });
+        await Open(server).Put("key", "abc"u8.ToArray(), default);
+        Assert.Equal(("/bucket/prefix/key", "3"), (seen["path"], seen["content-length"]));
+        Assert.Equal("kAFQmDzST7DWlj99KOF/cg==", seen["content-md5"]);
+        Assert.Equal(Convert.ToHexStringLower(SHA256.HashData("abc"u8)), seen["x-amz-content-sha256"]);
+        Assert.DoesNotMatch("trailer|checksum|encoding|encryption|owner", string.Join(' ', seen.Keys));
+
+        await Open(server, new S3Headers("123456789012", "aws:kms", "key-1")).Put("key", new byte[1], default);
+        Assert.Equal("123456789012", seen["x-amz-expected-bucket-owner"]);
+        Assert.Equal("aws:kms", seen["x-amz-server-side-encryption"]);
+        Assert.Equal("key-1", seen["x-amz-server-side-encryption-aws-kms-key-id"]);
+    }
+
+    [Fact]
+    public async Task A_redirect_is_not_followed()
+    {
+        var requests = 0;
+        var other = await Serve(_ => Task.FromResult(requests++));
+        var store = Open(await Serve(http =>
+        {
+            http.Response.Redirect(other.Endpoint.ToString(), permanent: false, preserveMethod: true);
+            return Task.CompletedTask;
+        }));
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.Get("key", default));
+        Assert.Equal((ObjectFault.Rejected, 0), (error.Fault, requests));
+    }
+
+    [Fact]
+    public async Task A_listing_follows_its_pages_and_a_web_page_is_not_an_empty_listing()
+    {
+        var store = Open(await Serve(http => http.Response.WriteAsync(
+            http.Request.Query["prefix"] == "prefix/web" ? "<html><body>Welcome</body></html>"
+            : http.Request.Query["continuation-token"] == "next" ? Page("b", "")
+            : Page("a", "<IsTruncated>true</IsTruncated><NextContinuationToken>next</NextContinuationToken>"))));
+        Assert.Equal(["a", "b"], await store.List("", default).Select(o => o.Key).ToListAsync());
+        await Assert.ThrowsAsync<ObjectStoreException>(() => store.List("web", default).ToListAsync().AsTask());
+
+        static string Page(string key, string more) =>
+            $"<ListBucketResult><Name>b</Name>{more}<Contents><Key>prefix/{key}</Key></Contents></ListBucketResult>";
+    }
+
+    [Fact]
+    public async Task A_certificate_is_trusted_only_with_its_authority()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=s3", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddIpAddress(IPAddress.Loopback);
+        request.CertificateExtensions.Add(names.Build());
+        using var created = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = X509CertificateLoader.LoadPkcs12(created.Export(X509ContentType.Pfx), null);
+        var server = await Serve(http => http.Response.WriteAsync("a"), certificate);
+
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => Open(server).Get("key", default));
+        Assert.Equal(ObjectFault.Certificate, error.Fault);
+        Assert.Contains("dynamo.s3.ca-file", error.Message, StringComparison.Ordinal);
+        Assert.Equal("a"u8.ToArray(), await Open(server with { Authorities = [certificate] }).Get("key", default));
+    }
+
+    // A block exceeds the sockets' buffers, so the client has made progress when the server has finished one.
+    [Fact]
+    public async Task A_slow_transfer_finishes_and_a_silent_one_times_out()
+    {
+        var block = new byte[48 << 20];
+        var store = Open(await Serve(async http =>
+        {
+            for (var i = 0; i < 2; i++)
+            {
+                _time.Advance(S3IdleTimeout.Limit * 0.6);
+                if (http.Request.Method == "PUT") await http.Request.Body.ReadExactlyAsync(block);
+                else if (http.Request.Path == "/bucket/prefix/slow") await http.Response.Body.WriteAsync(block);
+            }
+        }));
+        var content = await store.Get("slow", default);
+        Assert.Equal(2 * block.Length, content!.Length);
+        await store.Put("slow", content, default);
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.Get("silent", default));
+        Assert.Contains("no data for 30 seconds", error.Message, StringComparison.Ordinal);
+    }
+
+    private IObjectStore Open(S3Settings settings, S3Headers? headers = null)
+    {
+        _clients.Add(new ObjectStorage(settings, _time));
+        return _clients[^1].Open(new ObjectLocation("bucket", "prefix"), headers);
+    }
+
+    private async Task<S3Settings> Serve(RequestDelegate handle, X509Certificate2? certificate = null)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listener =>
+        {
+            kestrel.Limits.MaxRequestBodySize = null;
+            if (certificate is not null) listener.UseHttps(certificate);
+        }));
+        var server = builder.Build();
+        _servers.Add(server);
+        server.Run(handle);
+        await server.StartAsync();
+        return new S3Settings(new Uri(server.Urls.Single())) { KeyId = "id", Secret = static () => "secret" };
+    }
+}
