@@ -2,6 +2,7 @@ namespace Dynamo.DynamoDb.Tests;
 
 public sealed class LayerTests() : LayerTest(
     "Dynamo.DynamoDb",
+    ["Objects"],
     ["Runtime", "Values", "Expressions"],
     ["Definitions", "Requests"],
     ["Admission", "Store", "Catalog", "History"],

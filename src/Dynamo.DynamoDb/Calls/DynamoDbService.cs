@@ -23,6 +23,7 @@ internal sealed class DynamoDbService
         Catalog = new Catalog(node, time) { Region = Region.Name };
         Admission = new TableAdmission(
             node, time, NodeSettings.Standard with { RequestTimeout = requestTimeout }, maxCalls: int.MaxValue);
+        Objects = new ObjectStorage(s3: null, time);
         Items = new ItemStore(node, time);
         Histories = new Histories(Store, Catalog, time, requestTimeout);
         Store.CorruptItems = new CorruptItems(time, Warn);
@@ -51,6 +52,8 @@ internal sealed class DynamoDbService
     public IReadOnlyList<ApiOperation> Operations { get; init; } = [];
 
     public Catalog Catalog { get; }
+
+    public ObjectStorage Objects { get; init; }
 
     public Region Region { get; }
 

@@ -37,8 +37,8 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         var secrets = new Secrets(node, new HttpOptions(), "The console");
         var api = new DynamoDbServer(ServiceOf(node, http, settings, region), http, secrets, server: null);
 
-        // Any node can be the one that replicates a global table.
-        if (region is { Peers.IsEmpty: false }) api.StartSweep();
+        // Any node can be the one that replicates a global table, or uploads the off-site backups.
+        if (region is { Peers.IsEmpty: false } || http.Offsite is not null) api.StartSweep();
         return api;
     }
 
@@ -136,12 +136,14 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
         if (_server is not null) await _server.DisposeAsync().ConfigureAwait(false);
         if (_sweep.IsValueCreated) await _sweep.Value.ConfigureAwait(false);
         _secrets.Dispose();
+        Service.Objects.Dispose();
     }
 
     private static DynamoDbService ServiceOf(INodePort node, HttpOptions http, NodeSettings settings, Region? region) =>
         new(node, http.Time, http.Log, settings.RequestTimeout, region)
         {
             Operations = ApiOperations.All,
+            Objects = new ObjectStorage(http.S3, http.Time) { Offsite = http.Offsite },
             StreamRetention = settings.StreamRetention,
             MaxValueBytes = settings.MaxValueBytes,
             PartitionIndexesFrom = settings.PartitionIndexesFrom,
