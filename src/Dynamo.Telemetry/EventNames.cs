@@ -56,6 +56,10 @@ public static class EventNames
     public const string NotAccepted = "not_accepted";
     public const string ConnectionsRefused = "connections_refused";
     public const string WrongAddress = "wrong_address";
+    /// <summary>A peer's host name does not resolve.</summary>
+    public const string NameUnresolved = "name_unresolved";
+    /// <summary>A peer's host name resolves to another address, or that address has failed or recovered.</summary>
+    public const string NameResolved = "name_resolved";
     /// <summary>The node listens on a non-loopback address without TLS or without a token.</summary>
     public const string Exposed = "exposed";
     /// <summary>A changed token, certificate or cluster key file was reloaded.</summary>

@@ -1,10 +1,15 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
 using Akka.Cluster;
+using Akka.Cluster.Tools.Client;
+using Akka.Event;
 using Dynamo.Actors.Testing;
 using Dynamo.Core;
+using Dynamo.Telemetry;
 
 namespace Dynamo.Actors.Tests;
 
-/// <summary>Nodes in disjoint Akka clusters still form one Dynamo cluster. Section 4.8.3 of the paper.</summary>
+/// <summary>Nodes form one Akka cluster, and serve even if they have not. Section 4.8.3 of the paper.</summary>
 public sealed class IslandTests
 {
     [Fact]
@@ -30,5 +35,98 @@ public sealed class IslandTests
         Assert.False(cluster[1].View.IsReachable(LoopbackCluster.Name(3)));
 
         IEnumerable<int> AkkaClusterSizes() => Enumerable.Range(1, 3).Select(n => Cluster.Get(cluster[n].ActorSystem).State.Members.Count);
+    }
+
+    [Fact]
+    public async Task Nodes_that_find_each_other_late_form_one_Akka_cluster_and_accept_cluster_clients_meanwhile()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        var (real, stale) = (cluster.Endpoints, LoopbackCluster.FreePorts([.. cluster.Endpoints.Keys]));
+        var time = new SkippingTime();
+        cluster.Options = options => options with { Time = time };
+
+        // The first two nodes have a stale address for the third, which has none that works.
+        var third = LoopbackCluster.Name(3);
+        cluster.Endpoints = real.SetItem(third, stale[third]);
+        await Task.WhenAll(cluster.Start(1), cluster.Start(2));
+        cluster.Endpoints = stale.SetItem(third, real[third]);
+        var system = (await cluster.Start(3)).ActorSystem;
+        time.Skip(ClusterFormation.Patience * 2);
+
+        var receptionist = ActorPath.Parse($"{cluster[3].Address}/system/receptionist");
+        var client = system.ActorOf(
+            ClusterClient.Props(ClusterClientSettings.Create(system).WithInitialContacts([receptionist])));
+        var received = new ConcurrentQueue<object>();
+        var service = system.ActorOf(Props.Create(() => new Recorder(received)), "service");
+        ClusterClientReceptionist.Get(system).RegisterService(service);
+        await Eventually("the client is connected", () =>
+        {
+            client.Tell(new ClusterClient.Send("/user/service", "hello"));
+            return !received.IsEmpty;
+        });
+        Assert.Empty(Cluster.Get(system).State.Members);
+
+        cluster.Endpoints = real;
+        await cluster.Kill(1);
+        await cluster.Start(1);
+        await UntilOneCluster(cluster, 3);
+    }
+
+    [Fact]
+    public async Task A_removed_node_does_not_keep_a_restarted_one_out_of_the_Akka_cluster()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        await cluster.StartAll();
+        await UntilOneCluster(cluster, 3);
+        await cluster.Kill(3);
+        var remove = new MembershipChange.Remove(LoopbackCluster.Name(3), new(cluster[1].Self, "", default));
+        Assert.Equal("", await cluster[1].Stage(remove, force: true));
+        Assert.Equal("", (await cluster[1].Commit(static _ => ""))!.Item2);
+
+        await cluster.Kill(2);
+        await cluster.Start(2);
+        await UntilOneCluster(cluster, 2);
+    }
+
+    [Fact]
+    public async Task A_node_logs_the_addresses_of_a_name_when_connections_fail_and_when_they_recover()
+    {
+        await using var cluster = LoopbackCluster.Of(2);
+        var second = LoopbackCluster.Name(2);
+        cluster.Endpoints = cluster.Endpoints.SetItem(second, new("localhost", cluster.Endpoints[second].Port));
+        var (system, log) = ((await cluster.Start(1)).ActorSystem, new ConcurrentQueue<object>());
+        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new Recorder(log))), typeof(LogEvent));
+        await cluster.Start(2);
+        await cluster.UntilRunningNodesAreConnected();
+
+        await cluster.Kill(2);
+        await UntilLastLogged("is down, or the DNS record is stale");
+        await cluster.Start(2);
+        await UntilLastLogged("which accepts connections");
+
+        Task UntilLastLogged(string text) => Eventually(text, () =>
+            log.OfType<LogEvent>().Select(static line => line.Message).OfType<NodeEvent>()
+                .LastOrDefault(static logged => logged.Name == EventNames.NameResolved)?.Sentence is { } message
+            && message.Contains("127.0.0.1") && message.Contains(text));
+    }
+
+    private static Task UntilOneCluster(LoopbackCluster cluster, int size) => Eventually(
+        $"{size} nodes are in one Akka cluster",
+        () => Enumerable.Range(1, size).All(n => Cluster.Get(cluster[n].ActorSystem).State.Members.Count == size));
+
+    private sealed class Recorder(ConcurrentQueue<object> received) : UntypedActor
+    {
+        protected override void OnReceive(object message) => received.Enqueue(message);
+    }
+
+    private sealed class SkippingTime : TimeProvider
+    {
+        private long _seconds;
+
+        public void Skip(TimeSpan span) => Interlocked.Add(ref _seconds, (long)span.TotalSeconds);
+
+        public override long GetTimestamp() => base.GetTimestamp() + (Volatile.Read(ref _seconds) * TimestampFrequency);
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddSeconds(Volatile.Read(ref _seconds));
     }
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Akka.Cluster.Tools.Client;
 using Dynamo.Core;
 using Dynamo.Telemetry;
 
@@ -8,9 +9,9 @@ namespace Dynamo.Actors;
 /// <summary>Joins this node to Akka.Cluster, whose verdicts <see cref="ReachabilityActor"/> reports.</summary>
 /// <remarks>
 /// No request, record or ring membership depends on it. There are no seed nodes: hellos report which Akka cluster each
-/// node is in, and <see cref="ClusterFormation"/> decides. A node is never downed for being unreachable, only when its
-/// successor appears at another address (at the same address Akka.Cluster does that itself). Nodes that started apart
-/// may form disjoint Akka clusters. These never merge; direct probes detect failures across them.
+/// node is in, and <see cref="ClusterFormation"/> decides. A member of the ring is never downed for being unreachable,
+/// only when its successor appears at another address (at the same address Akka.Cluster does that itself). Disjoint
+/// Akka clusters never merge, so a node stays outside rather than risk forming a second one.
 /// </remarks>
 internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
 {
@@ -24,7 +25,6 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
     private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly NodeWiring _wiring;
-    private Instant? _listeningSince;
     private readonly SortedDictionary<NodeId, HelloAccepted> _hellos = [];
     private IActorRef _reachability = ActorRefs.Nobody;
     private Instant _nextJoinAt;
@@ -45,6 +45,7 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
     {
         var wiring = _wiring;
         _reachability = Context.ActorOf(Props.Create(() => new ReachabilityActor(wiring)), "reachability");
+        Context.ActorOf(Props.Create(() => new PeerNameLog(wiring)), "names");
         Timers.StartPeriodicTimer(nameof(Tick), Tick.Instance, TimeSpan.FromMilliseconds(100), CheckEvery);
     }
 
@@ -90,13 +91,27 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
     {
         var clusterId = AkkaClusterId();
         _wiring.Actors.Peers.Tell(new ClusterIdentityChanged(Process, clusterId));
-        // Start the timeout only once hellos can arrive, or a slow startup would make the node form its own cluster.
         if (_wiring.View is not { } view) return;
-        _listeningSince ??= _wiring.Clock.Now;
         var peers = Peers(view, clusterId);
         if (clusterId.Length == 0) JoinOrFormCluster(peers, RoleOf(view));
         else LogDisjointClusters(peers, clusterId);
+        DownFormerMembers(view);
     }
+
+    // Akka admits a restarted node only after removing its downed predecessor, which any unreachable member prevents.
+    // Downing ends in a quarantine, so a former member, which might yet return, is spared until it is in the way.
+    private void DownFormerMembers(ClusterView view)
+    {
+        var state = _cluster.State;
+        if (!state.Members.Any(static member => member.Status == MemberStatus.Down)) return;
+        foreach (var member in state.Unreachable.Where(member => view.Departed.Contains(NodeOf(member))))
+            _cluster.Down(member.Address);
+    }
+
+    // A receptionist offers only Akka members as contacts, so no ClusterClient could connect while this node waits.
+    // This replaces its list, and so must precede the first attempt to join.
+    private void OfferSelfAsContact() => ClusterClientReceptionist.Get(Context.System).Underlying
+        .Tell(new ClusterEvent.CurrentClusterState().Copy(members: [_cluster.SelfMember]));
 
     // An Akka cluster is identified by its oldest member; "" if this process has not joined one.
     private string AkkaClusterId()
@@ -129,7 +144,7 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
 
     private static ClusterFormation.Belonging RoleOf(ClusterView view) =>
         view.Rings is { Next: not null } rings && !rings.Settled.HasMember(view.Self) ? ClusterFormation.Belonging.Newcomer
-        : view.SelfIndex >= 0 ? ClusterFormation.Belonging.Member
+        : view is { SelfIndex: >= 0, Rings: not { TakesPart: false } } ? ClusterFormation.Belonging.Member
         : ClusterFormation.Belonging.Stranger;
 
     private void JoinOrFormCluster(List<ClusterFormation.Peer> peers, ClusterFormation.Belonging belonging)
@@ -139,7 +154,8 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         if (_cluster.IsTerminated) return;
         // A node that is configured as its only seed forms its own cluster, and another join would race with that.
         if (_cluster.Settings.SeedNodes is [var seed] && seed == _cluster.SelfAddress) return;
-        var (step, contact) = ClusterFormation.Decide(_wiring.Self, peers, now - (_listeningSince ?? now), belonging);
+        var (step, contact) = ClusterFormation.DecideUnanimously(_wiring.Self, peers, belonging);
+        if (_nextJoinAt == default) OfferSelfAsContact();
         if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _nextJoinAt)) return;
         _nextJoinAt = now + JoinAgainAfter;
         _contact = contact;

@@ -9,8 +9,8 @@ namespace Dynamo.Core;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterFormation
 {
-    /// <summary>The time a node waits for unreachable peers before it forms an Akka cluster without them.</summary>
-    /// <remarks>Waiting is cheap, whereas two disjoint Akka clusters never merge.</remarks>
+    /// <summary>The time for which nodes up to 0.7.0 wait for unreachable peers before they form a cluster.</summary>
+    /// <remarks>Later ones wait indefinitely, because two disjoint Akka clusters never merge.</remarks>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <summary>The action that a node takes next.</summary>
@@ -48,6 +48,12 @@ public static class ClusterFormation
         /// <summary>A full member.</summary>
         Member,
     }
+
+    /// <summary>Returns the next action of a node that forms a cluster only if it reaches every member.</summary>
+    /// <remarks>A majority is not enough: it may have restarted while an unreachable member kept the cluster.</remarks>
+    internal static (Step Step, NodeId Contact) DecideUnanimously(
+        NodeId self, IReadOnlyCollection<Peer> peers, Belonging belonging) =>
+        Decide(self, peers, TimeSpan.Zero, belonging);
 
     /// <summary>Returns the next action of a node that is in no Akka cluster.</summary>
     /// <param name="self">This node.</param>

@@ -159,14 +159,30 @@ public sealed class SocketTransport : Transport
     {
         ObjectDisposedException.ThrowIf(_isShutDown, this);
         using var limit = new CancellationTokenSource(_settings.ConnectTimeout);
-        var addresses = await _settings.Resolve(remote.Host, limit.Token).ConfigureAwait(false);
+        IReadOnlyList<IPAddress> addresses = [];
+        Socket? socket = null;
+        try
+        {
+            addresses = await _settings.Resolve(remote.Host, limit.Token).ConfigureAwait(false);
+            return socket = await Connect(addresses, remote.Port ?? 0, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            var dialled = remote.WithProtocol($"akka.{SchemeIdentifier}");
+            if (!IPAddress.TryParse(remote.Host, out _))
+                System.EventStream.Publish(new NameDialled(dialled, addresses, IsConnected: socket is not null));
+        }
+    }
+
+    private async Task<Socket> Connect(IReadOnlyList<IPAddress> addresses, int port, CancellationToken cancel)
+    {
         for (var i = 0; ; i++)
         {
             var ip = addresses[i].Equals(IPAddress.Any) ? IPAddress.Loopback : addresses[i].Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : addresses[i];
             var socket = new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = _settings.NoDelay };
             try
             {
-                await socket.ConnectAsync(new IPEndPoint(ip, remote.Port ?? 0), limit.Token).ConfigureAwait(false);
+                await socket.ConnectAsync(new IPEndPoint(ip, port), cancel).ConfigureAwait(false);
                 return socket;
             }
             catch (SocketException) when (i + 1 < addresses.Count)
