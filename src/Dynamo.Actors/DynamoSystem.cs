@@ -124,6 +124,9 @@ public sealed partial class DynamoSystem
         _wiring.State.Authorize = check;
     }
 
+    /// <summary>Sets the check that delays the end of a leaving node's service.</summary>
+    internal void DelayLeaveWith(Func<RingVersion, bool> mayLeave) => _wiring.State.MayLeave = mayLeave;
+
     /// <summary>Executes a get, put or delete. Failures are returned as outcomes.</summary>
     public Task<Outcome> Execute(ClientRequest request)
     {

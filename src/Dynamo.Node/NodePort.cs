@@ -14,17 +14,33 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     private volatile DynamoSystem _node = initial;
 
     /// <summary>The actors that currently serve requests.</summary>
-    public DynamoSystem Node { set => _node = value; }
+    public DynamoSystem Node
+    {
+        set
+        {
+            _node = value;
+            if (Shutdown is not null) value.DelayLeaveWith(Shutdown.MayLeave);
+        }
+    }
 
     /// <summary>The warm-up of the process, during which the node is not ready.</summary>
     public WarmUp? WarmUp { get; init; }
 
-    /// <summary>The first phase of a stop, during which the node is not ready.</summary>
-    public ShutdownDelay? Shutdown { get; init; }
+    /// <summary>The first phase of a stop or a departure, during which the node is not ready.</summary>
+    public ShutdownDelay? Shutdown
+    {
+        get;
+        init
+        {
+            field = value;
+            if (value is not null) _node.DelayLeaveWith(value.MayLeave);
+        }
+    }
 
     public TableMailbox? TableMailbox { get; init; }
     public ITableApi? TableApi { get; set; }
-    public bool IsStopping => Shutdown is { HasBegun: true };
+    public bool IsStopping => Shutdown is { HasBegun: true } || IsLeaving;
+    private bool IsLeaving => Shutdown?.IsLeavingFor(_node.View.Rings?.Next) == true;
     public NodeId Self => _node.Self;
     public Founding Founding => _node.Founding;
     public Ring Ring => _node.Ring;
@@ -90,7 +106,9 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
 
     public Task<string> WhyNot()
     {
-        var reason = IsStopping ? $"{Self} is stopping; other nodes take requests." : WhyNotServing();
+        var reason = IsLeaving ? $"{Self} is leaving the cluster."
+            : IsStopping ? $"{Self} is stopping; other nodes take requests."
+            : WhyNotServing();
         if (reason.Length == 0 && WarmUp is { IsPending: true })
             reason = $"{Self} is warming up, and will be ready in a few seconds.";
         if (reason.Length == 0) Shutdown?.OnReportedReady();

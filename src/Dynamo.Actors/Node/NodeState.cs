@@ -34,6 +34,9 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
     /// <summary>Returns the audit log's name for the sender of a request; null without an HTTP server.</summary>
     public volatile Func<BucketAdminRequest, string>? CallerOf;
 
+    /// <summary>The host's <see cref="Membership.MayLeave"/>; null if it has no health checks.</summary>
+    public volatile Func<RingVersion, bool>? MayLeave;
+
     private volatile RestoreProgress? _restore;
     private double _backgroundShare = 1;
 

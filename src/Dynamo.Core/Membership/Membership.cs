@@ -90,6 +90,10 @@ public sealed partial class Membership
     /// <summary>The time at which to call <see cref="OnTime"/>; an earlier call does nothing.</summary>
     public Instant Deadline { get; private set; }
 
+    /// <summary>Returns whether this node may now switch to a ring without it, and so stop serving.</summary>
+    /// <remarks>It is polled with every gossip round. To the other members, a delay looks like a slow node.</remarks>
+    internal Func<RingVersion, bool> MayLeave { get; set; } = static _ => true;
+
     /// <summary>The other participants: current, joining and leaving members that are not declared dead.</summary>
     public IEnumerable<NodeId> Peers => HasDiverged ? [] : Participants.Where(node => node != _self);
 
@@ -455,6 +459,9 @@ public sealed partial class Membership
             if (TakesPart(_self)) _epoch.Begin(fold, settled.Number, effects);
             if (!State.CommittedTypes.IsEmpty) EnsureVoterId(effects);
             var status = RingPhases.NextStatus(History, _statuses, State, NVals(), _completedTransfers, _store);
+            if (status.Switched != _statuses.Own.Switched && State.Next is { } next && !next.HasMember(_self)
+                && State.Absence.Length == 0 && !MayLeave(next))
+                status = status with { Switched = _statuses.Own.Switched };
             if (_statuses.UpdateOwn(status))
             {
                 State = ComputeState();
