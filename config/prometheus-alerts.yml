@@ -291,3 +291,32 @@ groups:
         annotations:
           summary: "The {{ $labels.listener }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           runbook: docs/operations/alerts.md#alert-certificate-expiring
+      - alert: DynamoOffsiteStale
+        expr: >-
+          max without (instance) (dynamo_offsite_restore_point_age_seconds) > 300
+          or max without (instance) (dynamo_offsite_failing) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Off-site backups are stopped, failing or over five minutes behind."
+          runbook: docs/operations/alerts.md#alert-offsite-stale
+      - alert: DynamoOffsiteIncomplete
+        expr: >-
+          max without (instance) (dynamo_offsite_unprotected_tables) > 0
+          or max without (instance) (dynamo_offsite_verification_age_seconds) > 2 * 86400
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "A table has no off-site base, or no restore point has been verified for two days."
+          runbook: docs/operations/alerts.md#alert-offsite-incomplete
+      - alert: DynamoOffsiteImageOld
+        expr: >-
+          max without (instance) (dynamo_offsite_image_age_seconds) > 2 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The newest off-site image is over two days old."
+          runbook: docs/operations/alerts.md#alert-offsite-image-old

@@ -142,6 +142,7 @@ internal static class CommandLine
         root.Subcommands.Add(RepairCommand.Create(session));
         root.Subcommands.Add(BackupCommand.Create(session));
         root.Subcommands.Add(RestoreCommand.Create(session));
+        root.Subcommands.Add(new Offsite.OffsiteCommand(session).Create());
         root.Subcommands.Add(SalvageCommand.Create(session));
         root.Subcommands.Add(EncryptionCommands.Encrypt(session));
         root.Subcommands.Add(EncryptionCommands.Decrypt(session));

@@ -65,6 +65,9 @@ internal sealed record TableListing(ImmutableArray<TableSummary> Tables, string?
     /// <summary>The damaged backups, which are read together with the histories.</summary>
     public ImmutableArray<DamagedBackup> DamagedBackups { get; init; } = [];
 
+    /// <summary>The status of off-site backups, or null if they are not configured.</summary>
+    public OffsiteSummary? Offsite { get; init; }
+
     /// <summary>The histories whose names no table has any more.</summary>
     public IEnumerable<KeyValuePair<string, HistorySummary>> Deleted =>
         Histories?.RemoveRange(Tables.Select(static table => table.Name))

@@ -35,7 +35,21 @@ internal static class TableMetrics
                 .Count(static error => error is not null)),
         PerTable("dynamo_replica_markers", "", "Markers of a global table's deleted items that await removal.",
             static table => table.Replication?.Markers),
+        Offsite("dynamo_offsite_restore_point_age_seconds", "s", "Age of the newest restore point or new timeline.",
+            static status => status.SecondsSince(status.RestorePoint ?? status.StartedAt)),
+        Offsite("dynamo_offsite_image_age_seconds", "s", "Age of the newest off-site image, if there is one.",
+            static status => status.SecondsSince(status.Image)),
+        Offsite("dynamo_offsite_verification_age_seconds", "s", "Time since a restore point was verified.",
+            static status => status.SecondsSince(status.Verified ?? status.StartedAt)),
+        Offsite("dynamo_offsite_unprotected_tables", "", "Tables that the newest off-site restore point lacks.",
+            static status => status.Unprotected.Length),
+        Offsite("dynamo_offsite_failing", "", "1 if off-site backups are configured, but stopped or failing.",
+            static status => status is { Timeline: not null, Error: null } ? 0 : 1),
     ];
+
+    private static Metric Offsite(string name, string unit, string help, Func<OffsiteSummary, double?> value) => new(
+        name, MetricKind.Gauge, unit, help,
+        node => node.Tables?.Recent()?.Offsite is { } status && value(status) is { } known ? [new Sample(known)] : []);
 
     private static Metric PerPeer(string name, string unit, string help, Func<PeerSummary, double?> value) => new(
         name, MetricKind.Gauge, unit, help,

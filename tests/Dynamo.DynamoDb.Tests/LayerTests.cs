@@ -8,5 +8,5 @@ public sealed class LayerTests() : LayerTest(
     ["Admission", "Store", "Catalog", "History"],
     ["Jobs"],
     ["Calls", "Items", "Indexes", "Queries", "Security"],
-    ["Backups", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables"],
+    ["Backups", "Offsite", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables"],
     ["Protocol"]);

@@ -23,6 +23,7 @@ public class DeterminismTests
     [InlineData("swarm", 11)]
     [InlineData(Simulations.Tables, 1)]
     [InlineData(Simulations.Regions, 1)]
+    [InlineData(Simulations.Offsite, 1)]
     public void Another_process_gives_the_same_hash(string profile, ulong seed)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true };

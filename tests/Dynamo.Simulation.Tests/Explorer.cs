@@ -102,7 +102,7 @@ internal static class Explorer
         /// <summary>The relative share of the time. The profiles that mix all faults get most of it.</summary>
         public int Weight => first is { LongValues: 0, RoundTrip: 0 }
             && first.Profile is "swarm" or FaultProfile.Churn or FaultProfile.Consistent or FaultProfile.Transactions
-                or FaultProfile.Streams or Simulations.Tables or Simulations.Regions
+                or FaultProfile.Streams or Simulations.Tables or Simulations.Regions or Simulations.Offsite
                 ? 8
                 : 1;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
+using Dynamo.Cli.Offsite;
 using Dynamo.Core;
 using Spectre.Console;
 
@@ -70,13 +71,21 @@ internal static class BackupCommand
         };
         var keyFile = EncryptionCommands.KeyFileOption(
             "With --all, the key file with which the backups of encrypted nodes are checked.");
+        var offsite = new Option<string?>("--offsite")
+        {
+            Description = "With --all, also upload the backups to the cluster's timeline; see 'dynamo offsite'.",
+            HelpName = "LOCATION",
+        };
+        var offsiteKeys = OffsiteLocation.KeyFileOption();
         var command = new DocumentedCommand("backup", Summary, Details)
         {
-            name, all, to, rate, maxPause, force, keyFile,
+            name, all, to, rate, maxPause, force, keyFile, offsite, offsiteKeys,
         };
         command.Validators.Add(result =>
         {
             if (result.GetValue(all) == result.GetValue(name) is not null) result.AddError("Specify either a node or --all.");
+            if (result.GetValue(offsite) is not null && (!result.GetValue(all) || result.GetValue(force)))
+                result.AddError("--offsite needs --all, and cannot be combined with --force.");
             if (result.GetValue(rate) < 1) result.AddError("--rate must be 1 or more.");
             if (result.GetValue(maxPause) is { } ms && (ms < 1 || ms > ConsensusHold.MaxLimit.TotalMilliseconds))
                 result.AddError($"--max-pause must be 1 to {ConsensusHold.MaxLimit.TotalMilliseconds} milliseconds.");
@@ -89,7 +98,13 @@ internal static class BackupCommand
                 var options = new ClusterBackupOptions(
                     Path.GetFullPath(Files.Trim(parse.GetValue(to)!)), (long?)parse.GetValue(rate) << 20,
                     parse.GetValue(maxPause) ?? DefaultMaxPauseMs, parse.GetValue(force), parse.KeyFile(keyFile));
-                return await BackUpAll(session, parse, node, cluster, options, cancel);
+                Task<int> BackUp() => BackUpAll(session, parse, node, cluster, options, cancel);
+                if (parse.GetValue(offsite) is not { } target) return await BackUp();
+                using var location = new OffsiteLocation(session.Terminal, target, parse.GetValue(offsiteKeys));
+                var code = await ImageTransfer.BackUp(node, location, options.Folder, BackUp, cancel);
+                session.Terminal.Error.WriteLine(
+                    code == ExitCode.Success ? "The image is uploaded and verified." : "No image was uploaded.");
+                return code;
             }
 
             var wanted = parse.GetValue(name)!;

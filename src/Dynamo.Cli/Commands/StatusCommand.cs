@@ -69,6 +69,7 @@ internal static class StatusCommand
                     tables.DeletedTables,
                     tables.Tasks,
                     tables.DamagedBackups,
+                    tables.Offsite,
                     safety.TableOutage,
                     SafeToStop = safeToStop,
                     Actions = actions,

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy;
 using Dynamo.Cli.Http;
+using Dynamo.Core;
 
 namespace Dynamo.Cli.Diagnosis;
 
@@ -20,6 +21,9 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     /// <summary>The backups in which a restore has found damage; null if the node does not list them.</summary>
     public JsonArray? DamagedBackups { get; init; }
 
+    /// <summary>The status of off-site backups; null if they are not configured.</summary>
+    public JsonNode? Offsite { get; init; }
+
     private JsonNode? Outage { get; init; }
 
     /// <summary>Returns the objects of an array that older nodes omit.</summary>
@@ -35,6 +39,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
             {
                 DeletedTables = listing?["deleted_tables"] as JsonArray,
                 Tasks = listing?["tasks"] as JsonArray,
+                Offsite = listing?["offsite"],
                 DamagedBackups = listing?["damaged_backups"] as JsonArray,
             };
         }
@@ -67,6 +72,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
     public IEnumerable<string> Actions() =>
     [
         .. ReplicaNotes.Actions(Tables).Take(MaxShown),
+        .. new[] { (string?)Offsite?["problem"] }.OfType<string>().Select(static text => TerminalText.Escape(text)),
         .. TaskNotes.Failing(Tasks).Take(MaxShown),
         .. Each(DamagedBackups).Take(MaxShown).Select(static backup =>
             $"The backup {backup["name"]} of {backup["table"]} is damaged: {backup["damage"]}. Take a new one, "
@@ -83,6 +89,7 @@ internal sealed record TableNotes(JsonArray? Tables, string? Error)
             .Concat(Section("Replicas in other regions", [.. ReplicaNotes.Lines(Tables)]))
             .Concat(Section("Background tasks", [.. Each(Tasks).Select(TaskNotes.Line)])))
             yield return line;
+        foreach (var line in Offsite?["lines"] as JsonArray ?? []) yield return TerminalText.Escape($"{line}");
     }
 
     private static IEnumerable<string> Section(string title, List<string> lines)

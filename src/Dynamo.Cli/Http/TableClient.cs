@@ -14,6 +14,8 @@ internal sealed class TableClient(NodeClient node)
     // Headers arrive within the client's own timeout, which does not cover the body.
     private static readonly TimeSpan BodyTimeout = TimeSpan.FromMinutes(1);
 
+    public string TargetPrefix { get; init; } = "DynamoDB_20120810.";
+
     /// <summary>Returns the names of the tables, in order.</summary>
     public async IAsyncEnumerable<string> Names([EnumeratorCancellation] CancellationToken cancel)
     {
@@ -50,7 +52,7 @@ internal sealed class TableClient(NodeClient node)
     /// <summary>Sends a call once, and returns its response.</summary>
     public async Task<JsonElement> Read(string operation, JsonObject request, CancellationToken cancel)
     {
-        using var response = await node.CallTables($"DynamoDB_20120810.{operation}", request, cancel);
+        using var response = await node.CallTables(TargetPrefix + operation, request, cancel);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(BodyTimeout);
         try

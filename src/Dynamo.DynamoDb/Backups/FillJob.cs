@@ -5,7 +5,7 @@ internal sealed class FillJob(DynamoDbService service) : Job("A backup or restor
 {
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll) =>
         from table in await poll.WithArchive().ConfigureAwait(false)
-        where table.Filling is not null
+        where table.Filling is { IsOffsite: false }
         let step = JobStep.Of(
             TaskKinds.OfCopy(table), table.Id, table.Name, () => TableCopy.Run(service, table, poll.Cancel))
         select step with { Key = table.Filling!.Id };

@@ -13,8 +13,8 @@ namespace Dynamo.DynamoDb;
 internal static class TableCodec
 {
     // The second format has members for streams, backups or restores, and needs protocol level 8.
-    // The third has replicas, and needs level 9.
-    private const int Format = 1, FormatWithHistory = 2, NewestFormat = 3;
+    // The third has replicas, and needs level 9. The fourth has members for off-site backups, and needs level 10.
+    private const int Format = 1, FormatWithHistory = 2, FormatWithReplicas = 3, NewestFormat = 4;
 
     private static readonly JsonSerializerOptions Options = new()
     {
@@ -66,7 +66,8 @@ internal static class TableCodec
         json.WriteStartObject();
         json.WriteNumber(
             "format",
-            table.NeedsExactWrites ? NewestFormat
+            table is { History.Offsite: not null } or { Filling.IsOffsite: true } ? NewestFormat
+            : table.NeedsExactWrites ? FormatWithReplicas
             : table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
                 ? Format
                 : FormatWithHistory);

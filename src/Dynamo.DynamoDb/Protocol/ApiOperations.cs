@@ -53,7 +53,7 @@ internal static class ApiOperations
     ];
 
     private static readonly Lazy<FrozenDictionary<string, ApiOperation>> ByTarget = new(static () =>
-        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All)
+        All.Concat(PeerOperations.All).Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All)
             .ToFrozenDictionary(static operation => operation.Target, StringComparer.Ordinal));
 
     /// <summary>Returns whether only the nodes of other regions call an operation.</summary>

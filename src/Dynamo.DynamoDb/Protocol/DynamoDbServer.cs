@@ -23,6 +23,9 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
 
     public DynamoDbService Service { get; }
 
+    /// <inheritdoc/>
+    public string? OffsiteLocation => Service.Objects.Offsite?.Location.ToString();
+
     /// <summary>The endpoint for local clients, such as <c>http://127.0.0.1:8000</c>; "" without a port.</summary>
     public string Url => _server?.Url ?? "";
 
@@ -145,6 +148,7 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
             Operations = ApiOperations.All,
             Objects = new ObjectStorage(http.S3, http.Time) { Offsite = http.Offsite },
             StreamRetention = settings.StreamRetention,
+            FreeDiskBytes = () => node.Reading().Store.FreeBytes,
             MaxValueBytes = settings.MaxValueBytes,
             PartitionIndexesFrom = settings.PartitionIndexesFrom,
             Admission = new TableAdmission(node, http.Time, settings, http.MaxConcurrentRequests),

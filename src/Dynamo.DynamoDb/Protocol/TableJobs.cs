@@ -9,6 +9,7 @@ internal static class TableJobs
         new FillJob(service),
         new CaptureJob(service.Histories),
         new HistoryMaintenance(service),
+        .. OffsiteJob.All(service),
         new IndexConversion(service),
         new PassJob(service, isAwaited: true),
         new PassJob(service, isAwaited: false),

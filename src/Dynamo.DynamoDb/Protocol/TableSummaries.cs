@@ -14,6 +14,19 @@ internal static class TableSummaries
         telemetry.Tables.Source = withHistories => Read(catalog, withHistories);
     }
 
+    private static async Task<OffsiteSummary?> ReadOffsite(SweepStore store)
+    {
+        var location = store.Node.TableApi()?.OffsiteLocation;
+        try
+        {
+            return await OffsiteState.Summarize(store, location).ConfigureAwait(false);
+        }
+        catch (ApiException error)
+        {
+            return location is null ? null : new(location, store.Time.GetUtcNow()) { Error = error.Message };
+        }
+    }
+
     // Everything but the definitions can be in other partitions, whose failure must not hide the tables.
     private static async Task<TableListing> Read(Catalog catalog, bool withHistories)
     {
@@ -22,12 +35,14 @@ internal static class TableSummaries
             var all = await catalog.List().ConfigureAwait(false);
             var histories = withHistories ? OrNull(ReadHistories(catalog, all)) : null;
             var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
+            var offsite = ReadOffsite(catalog.Store);
             var tasks = TaskSummaries.Read(catalog.Store, all);
             var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
             List<TableSummary> summaries = [];
             foreach (var table in all) summaries.Add(await Summarize(catalog, table, states).ConfigureAwait(false));
             return new TableListing([.. summaries])
             {
+                Offsite = await offsite.ConfigureAwait(false),
                 Tasks = await tasks.ConfigureAwait(false),
                 DamagedBackups = archive is null ? [] : DamagedIn(await archive.ConfigureAwait(false) ?? []),
                 Histories = histories is null ? null : await histories.ConfigureAwait(false),

@@ -5,6 +5,9 @@ namespace Dynamo.DynamoDb;
 /// <param name="SmallTableItems">The most items of a table whose tasks run on one node.</param>
 internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_192)
 {
+    /// <summary>The time between two rounds of off-site backups.</summary>
+    public TimeSpan OffsiteRoundEvery { get; init; } = TimeSpan.FromSeconds(20);
+
     /// <summary>The age from which an index entry whose write has not arrived is fenced and deleted.</summary>
     public TimeSpan FenceAfter { get; init; } = TimeSpan.FromMinutes(1);
 

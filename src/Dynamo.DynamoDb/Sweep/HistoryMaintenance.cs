@@ -40,8 +40,10 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         table = await service.Histories.Renew(table).ConfigureAwait(false);
         var now = await Checkpoint(table).ConfigureAwait(false);
         table = await service.Histories.TryFinishDisabling(table, SweepStore.Timeout).ConfigureAwait(false);
+        var forOffsite = await service.Offsite.RetentionOf(table, now).ConfigureAwait(false);
+        var ended = forOffsite is null ? table.History?.Offsite : null;
         var abandoned = await FindAbandonedHolds(table, now).ConfigureAwait(false);
-        if (await Catalog.TryChange(table, current => Expire(current, now, abandoned)).ConfigureAwait(false)
+        if (await Catalog.TryChange(table, current => Expire(current, now, abandoned, ended)).ConfigureAwait(false)
             is not { } expired) return;
         table = expired;
 
@@ -54,7 +56,8 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
             }).ConfigureAwait(false);
         }
 
-        if (table.KeepsItems || table.History?.Streams is [_, ..]) await Trim(table, now, cancel).ConfigureAwait(false);
+        if (table.KeepsItems || table.History is { Streams: [_, ..] } or { Offsite: not null })
+            await Trim(table, now, forOffsite ?? TimeSpan.Zero, cancel).ConfigureAwait(false);
         else if (table.History is null || await Delete(table, table.History.Log, cancel).ConfigureAwait(false))
             await Catalog.RemoveFromArchive(table).ConfigureAwait(false);
         if (table is { IsBackup: true, Archived.IsDeletedTable: true })
@@ -85,25 +88,29 @@ internal sealed class HistoryMaintenance(DynamoDbService service)
         return old;
     }
 
-    private TableDefinition Expire(TableDefinition table, DateTimeOffset now, HashSet<string> abandoned) => table with
-    {
-        Holds = table.Holds.RemoveAll(hold => abandoned.Contains(hold.Id)),
-        History = table.History is not { } history ? null : history with
+    private TableDefinition Expire(
+        TableDefinition table, DateTimeOffset now, HashSet<string> abandoned, OffsiteMark? ended) =>
+        table with
         {
-            Streams = history.Streams.RemoveAll(
-                stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now),
-            RecoveryDays = table.Archived?.CreatedAt.AddDays(history.RecoveryDays) < now ? 0 : history.RecoveryDays,
-        },
-    };
+            Holds = table.Holds.RemoveAll(hold => abandoned.Contains(hold.Id)),
+            History = table.History is not { } history ? null : history with
+            {
+                Streams = history.Streams.RemoveAll(
+                    stream => !stream.Ends.IsEmpty && stream.DisabledAt + service.StreamRetention < now),
+                Offsite = history.Offsite == ended ? null : history.Offsite,
+                RecoveryDays =
+                    table.Archived?.CreatedAt.AddDays(history.RecoveryDays) < now ? 0 : history.RecoveryDays,
+            },
+        };
 
-    private async Task Trim(TableDefinition table, DateTimeOffset now, CancellationToken cancel)
+    private async Task Trim(TableDefinition table, DateTimeOffset now, TimeSpan forOffsite, CancellationToken cancel)
     {
         if (table.History is not { } history || !table.Holds.IsEmpty) return;
         var forStreams = history.Streams.IsEmpty ? TimeSpan.Zero : service.StreamRetention;
         var forRecovery = history.RecoveryDays == 0 ? TimeSpan.Zero : TimeSpan.FromDays(history.RecoveryDays) + Margin;
         var log = new TableLog(Store, table);
         var forPeers = await ReplicaStatus.RetentionOf(Store, table, now).ConfigureAwait(false);
-        var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers }.Max())
+        var oldest = await log.CheckpointsUntil(now - new[] { forStreams, forRecovery, forPeers, forOffsite }.Max())
             .FirstOrDefaultAsync(cancel).ConfigureAwait(false);
         if (oldest is null) return;
         var extent = await log.ReadExtent().ConfigureAwait(false);

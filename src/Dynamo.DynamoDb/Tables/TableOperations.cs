@@ -15,6 +15,7 @@ internal static class TableOperations
         };
         await CreateType(call).ConfigureAwait(false);
         if (viewType is not null) table = await call.Service.Histories.Begin(table, viewType).ConfigureAwait(false);
+        table = await call.Service.Offsite.Enroll(table).ConfigureAwait(false);
         table = await new IndexConversion(call.Service).Create(table).ConfigureAwait(false);
         new TableDescription(call.Response, table, statistics: null).Write("TableDescription");
     }

@@ -5,6 +5,9 @@ namespace Dynamo.Http;
 /// <summary>A node's DynamoDB API, as the HTTP port offers it to the console.</summary>
 internal interface ITableApi
 {
+    /// <summary>The configured location of off-site backups, or null.</summary>
+    string? OffsiteLocation { get; }
+
     /// <summary>Serves one call in the DynamoDB protocol, with the permission of an authenticated token.</summary>
     Task Serve(HttpContext http, Grant grant);
 

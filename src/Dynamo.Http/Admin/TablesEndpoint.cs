@@ -7,6 +7,9 @@ namespace Dynamo.Http;
 /// <summary>The tables of the DynamoDB API, whether or not this node has a port for that API.</summary>
 internal static class TablesEndpoint
 {
+    private static readonly JsonSerializerOptions SnakeCase =
+        new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+
     /// <summary>Handles POST /admin/dynamodb. The operation demands any permission beyond reading.</summary>
     public static Task Call(HttpRequestContext ctx) => ctx.Node.TableApi()?.Serve(ctx.Http, ctx.Grant)
         ?? HttpResponses.Failure(ctx, new NotReady($"The DynamoDB API of {ctx.Node.Self} has not started."));
@@ -57,6 +60,12 @@ internal static class TablesEndpoint
             json.WriteString("arn", backup.Arn);
             json.WriteString("damage", backup.Damage);
         });
+        if (listing.Offsite is { } offsite)
+        {
+            json.WritePropertyName("offsite");
+            JsonSerializer.Serialize(json, offsite, SnakeCase);
+        }
+
         if (ctx.Node.View() is not { FormatLevel: >= GroupOwners.Level } view) return;
         var owners = GroupOwners.Of(view, TableType.CatalogKey("any"));
         json.WriteStrings("catalog_owners", owners.Select(static owner => owner.Name));

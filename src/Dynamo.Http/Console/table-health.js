@@ -36,7 +36,10 @@ const taskColumns = [
 // Returns the parts of an /admin/tables response about the table with a name, or about all tables.
 export function healthCards(listing, name) {
   const [tasks, damaged] = [listing?.tasks, listing?.damaged_backups].map((all = []) => all.filter((row) => !name || row.table === name));
+  const offsite = !name && listing?.offsite;
   return [
+    offsite && card("offsite", "Off-site backups", offsite.problem && h("p", { class: "banner bad" }, offsite.problem),
+      offsite.lines.map((line) => h("p", null, line))),
     damaged.map((backup) => h("p", { class: "banner bad" }, h("b", null, `The backup ${backup.name} of ${backup.table} is damaged: `), `${backup.damage}.`)),
     tasks.length > 0 && card(name ? "table-tasks" : "tasks", "Background tasks", table("tasks", taskColumns, tasks.slice(0, MAX_TASKS), () => null),
       tasks.length > MAX_TASKS && h("p", { class: "quiet" }, `And ${count(tasks.length - MAX_TASKS)} more.`)),

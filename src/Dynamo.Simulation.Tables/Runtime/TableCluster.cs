@@ -47,6 +47,9 @@ internal sealed class TableCluster
     /// <inheritdoc cref="SweepLimits.RemoveMarkersEvery"/>
     public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>The location of off-site backups for the processes that start from now on, or null.</summary>
+    public SimulatedBucket? Bucket { get; set; }
+
     public TableMutant? Mutant { get; }
 
     /// <summary>The source of the clients' and operators' choices.</summary>
@@ -97,7 +100,8 @@ internal sealed class TableCluster
 
     /// <summary>Sends a call once, to the given node or to a random member that is not paused.</summary>
     public Task<ApiResponse> Call(string operation, object request, SimulatedNode? node = null) => Call(
-        ApiOperations.All.Concat(ReplicaAdministration.All).First(known => known.Name == operation),
+        ApiOperations.All.Concat(ReplicaAdministration.All).Concat(OffsiteOperations.All)
+            .First(known => known.Name == operation),
         JsonSerializer.SerializeToUtf8Bytes(request, Json), node);
 
     /// <inheritdoc cref="Call(string, object, SimulatedNode)"/>

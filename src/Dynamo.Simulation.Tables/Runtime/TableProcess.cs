@@ -25,6 +25,7 @@ internal sealed class TableProcess : INodeLayer, ILogger
         Service = new DynamoDbService(port, time, this, settings.RequestTimeout, cluster.Region)
         {
             StreamRetention = settings.StreamRetention,
+            Objects = cluster.Bucket?.Connect(time) ?? new ObjectStorage(null, time),
             Operations = ApiOperations.All,
             Store = { Limits = cluster.Limits with { RemoveMarkersEvery = cluster.RemoveMarkersEvery } },
         };

@@ -109,6 +109,14 @@ internal sealed record Scenario(
         {
             Schedule = DynamoDbScenario.Schedule,
         },
+        new("offsite-cost", false, "the CPU time of off-site backups at 200 writes/s", OffsiteScenario.Cost)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
+        new("offsite-restore", false, "an off-site restore, against loading the table", OffsiteScenario.Restore)
+        {
+            Schedule = DynamoDbScenario.Schedule,
+        },
         new("dynamodb-tasks", false, "restores and a backfill, against the time to load the table", TasksScenario.Round)
         {
             Schedule = DynamoDbScenario.Schedule,
@@ -240,6 +248,7 @@ internal sealed record Scenario(
         .. PatternsScenario.Comparisons,
         StreamsScenario.Comparison,
         .. TasksScenario.Comparisons,
+        .. OffsiteScenario.Comparisons,
         QueueScenario.Comparison,
         .. IndexKindsScenario.Comparisons,
         .. ColdScenario.Comparisons,

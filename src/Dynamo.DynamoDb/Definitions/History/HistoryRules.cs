@@ -9,7 +9,8 @@ internal static class HistoryRules
         public Capture? Capture => table.IsCapturing ? new Capture(table.History!.Log) : null;
 
         public bool IsCapturing => table.History is { } history && (table.Replicas is not null
-            || history.RecoveryDays > 0 || !table.Holds.IsEmpty || history.EnabledStream() is not null);
+            || history.RecoveryDays > 0 || !table.Holds.IsEmpty || history.EnabledStream() is not null
+            || history.Offsite is not null);
 
         /// <summary>Whether the operations on items accept the table.</summary>
         public bool IsServing => !table.IsDeleting && table.Filling is null;

@@ -17,6 +17,10 @@ internal sealed record TableHistory(LogId Log, long Generation)
     /// <summary>The recovery period in days, or 0 if point-in-time recovery is disabled.</summary>
     public int RecoveryDays { get; init; }
 
+    /// <summary>The timeline in which the log is archived, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public OffsiteMark? Offsite { get; init; }
+
     /// <summary>The number of times that capture has begun. The log has a gap between two epochs.</summary>
     public int Epoch { get; init; }
 
@@ -155,6 +159,10 @@ internal sealed record CopyJob(string Id, string SourceName, string SourceId, Da
     /// <summary>Whether the source is a backup whose items are restored even if they fail verification.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Salvages { get; init; }
+
+    /// <summary>Whether the items come from off-site backups, whose own job loads them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsOffsite { get; init; }
 
     /// <summary>Whether an attempt has begun to write to the bucket, so that the next one needs another.</summary>
     public bool IsStarted { get; init; }

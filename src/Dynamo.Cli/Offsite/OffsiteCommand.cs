@@ -1,0 +1,238 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Globalization;
+using Dynamo.Cli.Http;
+using Dynamo.Core;
+using Dynamo.DynamoDb;
+using Dynamo.Telemetry;
+
+namespace Dynamo.Cli.Offsite;
+
+/// <summary><c>dynamo offsite</c>, and its subcommands that need a cluster.</summary>
+internal sealed partial class OffsiteCommand(Session session)
+{
+    private const string Details = """
+        Without a subcommand, show what is protected. Tables are backed up continuously. Buckets and journals are only
+        in images, which the backup command uploads with --offsite. See docs/operations/offsite-backups.md.
+
+        Examples:
+          dynamo offsite start
+          dynamo offsite
+          dynamo offsite restore --from s3://backups/shop
+
+        Exit codes:
+          0  the command succeeded, or all tables are protected
+          1  it failed, or the backups need attention
+          3  no node responded at the address
+          4  the cluster or the storage is temporarily unavailable
+        """;
+
+    private const string StartDetails = """
+        It creates a timeline in dynamo.offsite.location unless one is running, and checks that every node can read it.
+
+        Examples:
+          dynamo offsite start
+        """;
+
+    private const string StopDetails = """
+        The timeline remains restorable and no longer expires. The next start creates a new one.
+
+        Examples:
+          dynamo offsite stop
+        """;
+
+    private const string WaitDetails = """
+        It exits with 0 once a restore point has all tables, with every write that was acknowledged before the command.
+
+        Examples:
+          dynamo offsite wait --timeout 3600
+        """;
+
+    private const string RestoreDetails = """
+        The nodes must have the location in dynamo.offsite.location, and the tables must not exist. The restore goes on
+        if the command is interrupted; repeat the command to follow it, or delete one of its tables to cancel it.
+
+        Examples:
+          dynamo offsite restore --from s3://backups/shop
+          dynamo offsite restore --from /mnt/backups --time 2026-05-04T09:30:00Z --table orders --as orders-before
+        """;
+
+    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(250);
+
+    private readonly Option<string> _from = new("--from")
+    {
+        Description = "The location of the backups: s3://BUCKET/PREFIX, or an absolute directory.",
+        HelpName = "LOCATION",
+        Required = true,
+    };
+
+    private readonly Option<string?> _timeline = new("--timeline")
+    {
+        Description = "The timeline, if the location has several.",
+        HelpName = "ID",
+    };
+
+    private readonly Option<DateTimeOffset?> _time = new("--time")
+    {
+        Description = "Use the last backup up to this time, which is UTC without an offset. The default is the newest.",
+        HelpName = "TIME",
+        CustomParser = static result =>
+        {
+            string[] formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
+            var (text, culture) = (result.Tokens[0].Value, CultureInfo.InvariantCulture);
+            if (!DateTimeOffset.TryParseExact(text, formats, culture, DateTimeStyles.AssumeUniversal, out var time))
+                result.AddError($"--time must be a time such as 2026-05-04T09:30:00Z, not '{text}'.");
+            return time;
+        },
+    };
+
+    private Terminal Terminal => session.Terminal;
+
+    public Command Create()
+    {
+        var command = new DocumentedCommand(
+            "offsite", "Back up continuously to S3 or a directory, and restore.", Details)
+        {
+            Start(), Stop(), Wait(), Restore(), List(), Verify(), Fetch(), Delete(),
+        };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel) ?? throw new CommandFailure(
+                ExitCode.Failure, "Nothing is protected off-site. Set dynamo.offsite.location on every node.");
+            Print(parse, status, [.. status.Lines, status.Problem]);
+            return status is { Problem: null, RestorePoint: not null, Unprotected: [] }
+                ? ExitCode.Success
+                : ExitCode.Failure;
+        });
+        return command;
+    }
+
+    private int Print(ParseResult parse, object json, params IEnumerable<string?> lines)
+    {
+        if (session.WantsJson(parse)) Terminal.Json(json);
+        else foreach (var line in lines.OfType<string>()) Terminal.Text.WriteLine(TerminalText.Escape(line));
+        return ExitCode.Success;
+    }
+
+    private DocumentedCommand Start()
+    {
+        var command = new DocumentedCommand("start", "Start continuous backups of all tables.", StartDetails);
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var cluster = await node.Json<ClusterResponse>("/admin/cluster", cancel);
+            var status = (await node.CallOffsite<OffsiteSummary>("StartOffsite", cancel))!;
+            var code = Print(parse, status, [.. status.Lines, "'dynamo offsite wait' waits for a restore point."]);
+            var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
+            foreach (var member in cluster.Members)
+            {
+                try
+                {
+                    using var client = (await members.Connect(member.Name, member.Url, null, cancel)).Client;
+                    await client.CallOffsite<OffsiteSummary>("CheckOffsite", cancel);
+                }
+                catch (CommandFailure failure)
+                {
+                    Terminal.Error.WriteLine($"{member.Name} has not read the timeline: {failure.Message}");
+                    code = ExitCode.Failure;
+                }
+            }
+
+            return code;
+        });
+        return command;
+    }
+
+    private DocumentedCommand Stop()
+    {
+        var command = new DocumentedCommand("stop", "Stop the backups, and keep what is stored.", StopDetails);
+        session.Bind(command, async (parse, node, cancel) => Print(
+            parse, new { Stopped = await node.CallOffsite<string>("StopOffsite", cancel) },
+            "Off-site backups are stopped. Later writes are NOT protected."));
+        return command;
+    }
+
+    private DocumentedCommand Wait()
+    {
+        var timeout = new Option<int>("--timeout")
+        {
+            Description = "Give up after this many seconds.",
+            HelpName = "SECONDS",
+            DefaultValueFactory = static _ => 600,
+        };
+        var command = new DocumentedCommand("wait", "Wait until all tables are protected.", WaitDetails) { timeout };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var (begun, clock) = (await node.CallOffsite<OffsiteSummary>("CheckOffsite", cancel), Stopwatch.StartNew());
+            while (true)
+            {
+                var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel) ?? begun!;
+                if (status.Covers(begun!)) return Print(parse, status, status.Lines);
+                if (clock.Elapsed.TotalSeconds >= parse.GetValue(timeout))
+                {
+                    Print(parse, status, [.. status.Lines, status.Problem]);
+                    throw new CommandFailure(ExitCode.Failure, "Timed out: recent writes are NOT protected yet.");
+                }
+
+                await Task.Delay(PollEvery, cancel);
+            }
+        });
+        return command;
+    }
+
+    private DocumentedCommand Restore()
+    {
+        var table = new Option<string?>("--table") { Description = "Restore only this table.", HelpName = "NAME" };
+        var name = new Option<string?>("--as") { Description = "Give that table another name.", HelpName = "NAME" };
+        var ttl = new Option<bool>("--enable-ttl") { Description = "Keep TTL enabled, which deletes expired items." };
+        var skip = new Option<bool>("--skip-unprotected")
+        {
+            Description = "Leave out the tables whose upload was unfinished, instead of failing.",
+        };
+        var command = new DocumentedCommand("restore", "Restore tables from off-site backups.", RestoreDetails)
+        {
+            _from, _timeline, _time, table, name, ttl, skip,
+        };
+        session.Bind(command, async (parse, node, cancel) =>
+        {
+            var from = OffsiteLocation.Parse(parse.GetValue(_from)!);
+            var request = new OffsiteRestoreRequest($"{Guid.NewGuid()}", $"{from}")
+            {
+                Timeline = parse.GetValue(_timeline),
+                Time = parse.GetValue(_time),
+                Table = parse.GetValue(table),
+                As = parse.GetValue(name),
+                EnablesTtl = parse.GetValue(ttl),
+                SkipsUnprotected = parse.GetValue(skip),
+            };
+            var begun = await node.CallOffsite<OffsiteRestoreState>("RestoreOffsite", cancel, request);
+            var done = await Follow(node, begun!, cancel);
+            return Print(
+                parse, new { done.Timeline, done.Commit.Time, done.Tables, done.Skipped },
+                $"Restored {Copy.CopyReport.Count(done.Tables, "table")} to {OffsiteCommit.Show(done.Commit.Time)}.",
+                done.Skipped is [] ? null : $"These tables are NOT restored: {string.Join(", ", done.Skipped)}.",
+                "NOT restored: buckets, journals, stream records, table backups and replicas in other regions.",
+                request.EnablesTtl ? null : "TTL is disabled in the restored tables.",
+                "To protect a new cluster, run 'dynamo offsite start'.");
+        });
+        return command;
+    }
+
+    private async Task<OffsiteRestoreState> Follow(NodeClient node, OffsiteRestoreState state, CancellationToken cancel)
+    {
+        while (!state.HasEnded())
+        {
+            await Task.Delay(PollEvery, cancel);
+            var next = await node.CallOffsite<OffsiteRestoreState>("DescribeOffsiteRestore", cancel);
+            if (next?.Request.Id != state.Request.Id)
+                throw new CommandFailure(ExitCode.Failure, "The result is unknown, because another restore has begun.");
+            if (next.Rows != state.Rows) Terminal.Error.WriteLine($"{next.Rows:N0} items and changes written");
+            if (next.Error is { } error && error != state.Error && !next.HasEnded())
+                Terminal.Error.WriteLine(TerminalText.Escape(error));
+            state = next;
+        }
+
+        return state.Stage == OffsiteRestoreStage.Done ? state : throw new CommandFailure(
+            ExitCode.Failure,
+            $"The restore has failed, and its unfinished tables are deleted. {TerminalText.Escape(state.Error!)}");
+    }
+}

@@ -1,0 +1,39 @@
+using System.CommandLine;
+using Dynamo.DynamoDb;
+using Dynamo.Platform;
+
+namespace Dynamo.Cli.Offsite;
+
+/// <summary>A command's direct access to off-site storage, with the S3 settings of its environment.</summary>
+internal sealed class OffsiteLocation : IDisposable
+{
+    private readonly ObjectStorage _storage;
+    private readonly KeyFile? _keys;
+
+    public OffsiteLocation(Terminal terminal, string text, string? keyFile)
+    {
+        var location = Parse(text);
+        var s3 = S3Settings.FromEnvironment(terminal.Variable, out var error);
+        if (location.Bucket is not null && s3 is null) throw new CommandFailure(ExitCode.Usage, error!);
+        _keys = KeyFile.Read(keyFile ?? terminal.Variable("DYNAMO_OFFSITE_KEY_FILE"));
+        _storage = new ObjectStorage(s3, TimeProvider.System);
+        Store = _storage.Open(location);
+    }
+
+    public IObjectStore Store { get; }
+
+    public static Option<string?> KeyFileOption() => new("--offsite-key-file")
+    {
+        Description = "The key file of encrypted off-site backups. The default is DYNAMO_OFFSITE_KEY_FILE.",
+        HelpName = "FILE",
+    };
+
+    public static ObjectLocation Parse(string text) => ObjectLocation.Parse(text) ?? throw new CommandFailure(
+        ExitCode.Usage, $"'{text}' is not a location. Use s3://BUCKET/PREFIX, or the absolute path of a directory.");
+
+    /// <summary>Opens a timeline, or for null the only one.</summary>
+    public async Task<Timeline> Open(string? id, CancellationToken cancel) =>
+        await Timeline.Open(Store, await Timeline.Choose(Store, id, cancel), _keys, cancel);
+
+    public void Dispose() => _storage.Dispose();
+}

@@ -1,0 +1,187 @@
+using System.Collections.Concurrent;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>One attempt to upload and commit the changes of all tables since the previous round.</summary>
+internal sealed class ArchiveRound(
+    DynamoDbService service, SweepStore store, OffsiteState state, Timeline timeline, CancellationToken cancel)
+{
+    private readonly long _round = (state.Commit?.Round ?? 0) + 1;
+    private readonly List<ChangePack> _packs = [];
+    private RowPack _pack = new();
+    private Dictionary<string, long> _pages = [];
+    private DateTimeOffset _time;
+
+    private OffsiteBackups Offsite => service.Offsite;
+
+    /// <summary>Runs a round, and stores its error for the status.</summary>
+    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    {
+        if (await service.Offsite.ReadState().ConfigureAwait(false) is not { } state) return;
+        try
+        {
+            var timeline = await service.Offsite.OpenOwn(state, cancel).ConfigureAwait(false);
+            if (service.Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys).ConfigureAwait(false);
+            await new ArchiveRound(service, store, state, timeline, cancel).Archive().ConfigureAwait(false);
+        }
+        catch (IOException error)
+        {
+            await state.Change(store, old => old with { Error = $"{service.Node.Self}: {error.Message}" })
+                .ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task Archive()
+    {
+        var previous = await Offsite.ReadRound(state, timeline).ConfigureAwait(false);
+        var known = previous?.Tables ?? [];
+
+        // These scans have ended before any drain begins, so they have seen no change that a restore skips.
+        var scans = await BaseScan.List(store).ConfigureAwait(false);
+        _time = TableLog.TimeOf(await Offsite.ReadClock().ConfigureAwait(false));
+
+        // A deleted table is read once more, for the rest of the transactions in the previous cut.
+        var listed = (await service.Catalog.ListAll().ConfigureAwait(false))
+            .Where(table => IsLive(table) || known.ContainsKey(table.Id)).DistinctBy(static table => table.Id).ToList();
+        var drained = new ConcurrentDictionary<string, LogExtent?>();
+        await SweepStore.ForEach(
+            listed, async table => drained[table.Id] = await Drain(table).ConfigureAwait(false), cancel)
+                .ConfigureAwait(false);
+
+        var (tables, continued) = (new Dictionary<string, OffsiteTable>(), new HashSet<string>());
+        foreach (var table in listed)
+        {
+            var entry = new OffsiteTable(table.Name, Encoding.UTF8.GetString(TableCodec.Encode(table).Body.Span));
+            if (drained[table.Id] is { } extent)
+            {
+                var history = table.History!;
+                long[] ends = [.. extent.Ends.Select(static end => end.Page)];
+                entry = entry with { Log = $"{history.Log} {history.Epoch}", Ends = ends };
+                var old = known.GetValueOrDefault(table.Id) ?? (history.Offsite!.FromCreation
+                    ? entry with { Ends = new long[ends.Length], Base = new OffsiteBase(_round - 1, Pages: 0) }
+                    : null);
+                if (old?.Log == entry.Log && await TryUpload(table, old.Ends, ends).ConfigureAwait(false))
+                {
+                    continued.Add(table.Id);
+                    entry = Continue(old, entry, scans.Find(scan => scan.IsFor(timeline.Id, table.Id, old.NextBase)));
+                }
+
+                if (entry.NextBase is null && NeedsBase(entry))
+                    entry = entry with { NextBase = new(_round, ends.Sum()) };
+            }
+
+            if (IsLive(table)) tables[table.Id] = entry;
+        }
+
+        await EndPack().ConfigureAwait(false);
+        var isClosed = known.All(table => table.Value.Base is null || continued.Contains(table.Key));
+        await Commit(await UploadManifest(previous, tables).ConfigureAwait(false), isClosed ? previous : null)
+            .ConfigureAwait(false);
+    }
+
+    private static bool IsLive(TableDefinition table) =>
+        table is { IsServing: true, Archived: null, IsIncompleteReplica: false };
+
+    // Returns null unless the table's capture is complete.
+    private async Task<LogExtent?> Drain(TableDefinition table)
+    {
+        if (table.History?.Offsite?.Timeline == timeline.Id && table.History.Generation == state.Generation)
+        {
+            return table.History.CompleteAt is null ? null
+                : await Offsite.Persist(new TableLog(store, table).Drain, cancel).ConfigureAwait(false);
+        }
+
+        if (!IsLive(table)) return null;
+        await service.Histories.Change(table, drains: false, (current, _) =>
+            current.History!.Offsite?.Timeline == timeline.Id ? current
+            : current with { History = current.History with { Offsite = new(timeline.Id, FromCreation: false) } })
+                .ConfigureAwait(false);
+        service.Jobs.Wake();
+        return null;
+    }
+
+    // Returns false if a page has been trimmed.
+    private async Task<bool> TryUpload(TableDefinition table, long[] starts, long[] ends)
+    {
+        var log = new TableLog(store, table);
+        for (var shard = 0; shard < ends.Length; shard++)
+        {
+            for (var next = starts[shard]; next != ends[shard];)
+            {
+                if (next > ends[shard]) return false;
+                var slice = await Offsite.Persist(() => log.Read(shard, next, ends[shard] - next), cancel)
+                    .ConfigureAwait(false);
+                if (slice.Pages.IsEmpty) return false;
+                foreach (var (name, change) in slice.Pages.SelectMany(static page => page.Entries))
+                    _pack.Add(table.Id, name.Span, change.New, change);
+                next += slice.Pages.Length;
+                _pages[table.Id] = _pages.GetValueOrDefault(table.Id) + slice.Pages.Length;
+                if (_pack.IsFull(store.Limits)) await EndPack().ConfigureAwait(false);
+            }
+        }
+
+        return true;
+    }
+
+    private async Task EndPack()
+    {
+        if (_pages.Count == 0) return;
+        _packs.Add(new ChangePack(await Put("changes", _pack.Content).ConfigureAwait(false), _pages));
+        _pack = new RowPack();
+        _pages = [];
+    }
+
+    private OffsiteTable Continue(OffsiteTable old, OffsiteTable entry, BaseScan? scan)
+    {
+        // An idle table's entry must equal the previous one, and records compare arrays by reference.
+        var isIdle = old.Ends.SequenceEqual(entry.Ends);
+        if (isIdle) entry = entry with { Ends = old.Ends };
+        return scan is { After: null }
+            ? entry with { Base = Advance(old.NextBase! with { Head = scan.Head }) }
+            : entry with { Base = Advance(old.Base), NextBase = Advance(old.NextBase) };
+
+        OffsiteBase? Advance(OffsiteBase? kept) =>
+            kept is { ChangedIn: null } && !isIdle ? kept with { ChangedIn = _round, ChangedAt = _time } : kept;
+    }
+
+    private bool NeedsBase(OffsiteTable table) => table.Base is not { } current || current.Round < state.DamagedRound
+        || _time - current.ChangedAt >= Offsite.Settings.BaseEvery;
+
+    // A new snapshot is stored once the differences from the last have cost several times as much.
+    private async Task<OffsiteRound> UploadManifest(OffsiteRound? previous, Dictionary<string, OffsiteTable> tables)
+    {
+        var (known, last) = (previous?.Tables ?? [], previous?.Manifest);
+        var changed = new Dictionary<string, OffsiteTable?>(last?.Changed ?? []);
+        foreach (var id in tables.Keys.Union(known.Keys))
+            if (tables.GetValueOrDefault(id) is var table && table != known.GetValueOrDefault(id)) changed[id] = table;
+        var manifest = new OffsiteManifest(_round, _time, previous?.Name, [.. _packs]);
+        var cost = changed.Count + (last?.ChangedInAll ?? 0);
+        manifest = cost > 4 * tables.Count || state.Damage is not null
+            ? manifest with { Snapshot = await Put("tables", TableCodec.Serialize(tables)).ConfigureAwait(false) }
+            : manifest with { Snapshot = last?.Snapshot, Changed = changed, ChangedInAll = cost };
+        var name = await Put("manifest", TableCodec.Serialize(manifest)).ConfigureAwait(false);
+        return new OffsiteRound(name, manifest, tables);
+    }
+
+    private async Task Commit(OffsiteRound round, OffsiteRound? point)
+    {
+        var kind = point is null ? PointKind.None : point.Unprotected() is [] ? PointKind.Complete : PointKind.Partial;
+        var wantsBases = round.Tables.Values.Any(static table => table.NextBase is not null);
+        var commit = new OffsiteCommit(_round, point?.Manifest.Time ?? _time, kind, round.Name.Split('-')[^1]);
+
+        // A copy of the cluster may have committed meanwhile, or a loss may have changed what was read.
+        await Offsite.Persist(() => Offsite.OpenOwn(state, cancel), cancel).ConfigureAwait(false);
+        await state.Change(store, current => current.Commit == state.Commit
+            ? current with { Commit = commit, ArchivedUntil = _time, WantsBases = wantsBases }
+            : throw new TaskSupersededException()).ConfigureAwait(false);
+        await timeline.PutCommit(commit).ConfigureAwait(false);
+        await state.Change(store, current => current.Commit != commit ? current
+            : point is null ? current with { Error = null }
+            : current with { Error = null, Point = commit, Unprotected = point.Unprotected() }).ConfigureAwait(false);
+    }
+
+    private Task<string> Put(string kind, ReadOnlyMemory<byte> content) =>
+        Offsite.Persist(() => timeline.Put(Timeline.GroupOf(_round, kind), content), cancel);
+}

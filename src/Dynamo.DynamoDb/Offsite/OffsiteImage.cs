@@ -1,0 +1,37 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A directory with the backups of all nodes, in a timeline. Its index is uploaded last.</summary>
+/// <param name="Time">The time before the backups began.</param>
+/// <param name="Index">The name of the object that maps each file's path to the names of its chunks.</param>
+internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
+{
+    public const string Indexes = "images/", Chunks = "chunks/";
+
+    public static string PrefixOf(string kind, DateTimeOffset time) => $"{kind}{OffsiteCommit.StampOf(time)}-";
+
+    /// <summary>Returns the complete images, oldest first.</summary>
+    public static ValueTask<List<OffsiteImage>> List(Timeline timeline) => timeline.List(Indexes)
+        .Select(static name => TimeOf(name) is { } time ? new OffsiteImage(time, name) : null).OfType<OffsiteImage>()
+        .ToListAsync();
+
+    /// <summary>Deletes old images and unfinished uploads, counting back from the newest image.</summary>
+    public static async Task Expire(Timeline timeline, TimeSpan retention)
+    {
+        var images = await List(timeline).ConfigureAwait(false);
+        if (images.FindLast(image => images[^1].Time - image.Time >= retention) is not { } first) return;
+        await foreach (var name in timeline.List(Indexes).Concat(timeline.List(Chunks)).ConfigureAwait(false))
+            if (TimeOf(name) < first.Time) await timeline.Delete(name).ConfigureAwait(false);
+    }
+
+    public Task<Dictionary<string, List<string>>> ReadFiles(Timeline timeline) =>
+        timeline.GetJson<Dictionary<string, List<string>>>(Index);
+
+    /// <exception cref="DamagedObjectException">A part of the image is damaged.</exception>
+    public async Task Verify(Timeline timeline)
+    {
+        foreach (var chunks in (await ReadFiles(timeline).ConfigureAwait(false)).Values)
+            foreach (var chunk in chunks) await timeline.Get(chunk).ConfigureAwait(false);
+    }
+
+    private static DateTimeOffset? TimeOf(string name) => OffsiteCommit.ParseStamp(name.Split('/', '-')[1]);
+}

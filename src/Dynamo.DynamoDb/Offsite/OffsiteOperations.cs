@@ -1,0 +1,188 @@
+using Dynamo.Platform;
+using Dynamo.Telemetry;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The operations of <c>dynamo offsite</c>, which DynamoDB's protocol lacks.</summary>
+internal sealed class OffsiteOperations(ApiCall call)
+{
+    public static IReadOnlyList<ApiOperation> All { get; } =
+    [
+        Of("DescribeOffsite", Right.Read, static on => on.Describe()),
+        Of("CheckOffsite", Right.Administer, static on => on.Check()),
+        Of("StartOffsite", Right.Administer, static on => on.Start()),
+        Of("StopOffsite", Right.Administer, static on => on.Stop()),
+        Of("RecordOffsiteImage", Right.Administer, static on => on.RecordImage()),
+        Of("RestoreOffsite", Right.Administer, static on => on.Restore()),
+        Of("DescribeOffsiteRestore", Right.Read, static on => on.DescribeRestore()),
+    ];
+
+    private OffsiteBackups Offsite => call.Service.Offsite;
+
+    private SweepStore Store => call.Service.Store;
+
+    private static ApiOperation Of<T>(string name, Right permission, Func<OffsiteOperations, Task<T>> serve)
+    {
+        return ApiOperation.OfReplication(name, permission, Run) with { ChecksTables = false };
+
+        async Task Run(ApiCall call)
+        {
+            try
+            {
+                call.Response.WriteResult(await serve(new OffsiteOperations(call)).ConfigureAwait(false));
+            }
+            catch (TaskSupersededException)
+            {
+                throw ApiException.Unavailable("The state of the off-site backups has just changed. Try again.");
+            }
+            catch (IOException error)
+            {
+                throw error is ObjectStoreException { Fault: ObjectFault.Unavailable }
+                    ? ApiException.Unavailable(error.Message)
+                    : ApiException.Validation(error.Message);
+            }
+        }
+    }
+
+    private Task<OffsiteSummary?> Describe() =>
+        OffsiteState.Summarize(Store, call.Service.Objects.Offsite?.Location.ToString());
+
+    // Fails unless this node can read the timeline, and the cluster may write to it.
+    private async Task<OffsiteSummary> Check()
+    {
+        var state = await RequireState().ConfigureAwait(false);
+        await Offsite.OpenOwn(state, default).ConfigureAwait(false);
+        return state.Summarize(TableLog.TimeOf(await Offsite.ReadClock().ConfigureAwait(false)));
+    }
+
+    private async Task<OffsiteSummary> Start()
+    {
+        var location = $"{Offsite.Settings.Location}";
+        await Prepare().ConfigureAwait(false);
+        var found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
+        try
+        {
+            if (found is not null && SweepJson.Decode<OffsiteState>(found) is { IsStopped: false })
+                return await Check().ConfigureAwait(false);
+        }
+        catch (TimelineEndedException)
+        {
+            // The old timeline stays as it is.
+        }
+        catch (OffsiteException error)
+        {
+            throw new OffsiteException($"{error.Message} To give up that timeline, run 'dynamo offsite stop' first.");
+        }
+
+        var clock = await Offsite.ReadClock().ConfigureAwait(false);
+        var now = TableLog.TimeOf(clock);
+        var id = await Timeline.Create(Offsite.Storage, Offsite.ReadKeys(), default).ConfigureAwait(false);
+        var state = new OffsiteState(id, location, clock.Generation, now);
+        if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
+            .ConfigureAwait(false) is not null)
+            return state.Summarize(now);
+        await new Timeline(Offsite.Storage, id, key: null, default).DeleteAll().ConfigureAwait(false);
+        throw new TaskSupersededException();
+    }
+
+    // Returns the id of the timeline that was running, or null.
+    private async Task<string?> Stop() => await Offsite.ReadState().ConfigureAwait(false) is { } state
+        ? (await state.Change(Store, static old => old with { IsStopped = true }).ConfigureAwait(false)).Timeline
+        : null;
+
+    // The request is the result of the check with which the backup began.
+    private async Task<bool> RecordImage()
+    {
+        var (begun, state) = (ReadRequest<OffsiteSummary>(), await RequireState().ConfigureAwait(false));
+        if (begun.Timeline != state.Timeline) throw new OffsiteException("A new timeline began during the backup.");
+        await state.Change(Store, old => old.ImageAt > begun.Now ? old : old with { ImageAt = begun.Now })
+            .ConfigureAwait(false);
+        return true;
+    }
+
+    private async Task<OffsiteRestoreState?> DescribeRestore() =>
+        await Store.Read(OffsiteRestoreState.Key).ConfigureAwait(false) is { } found
+            ? SweepJson.Decode<OffsiteRestoreState>(found)
+            : null;
+
+    private async Task<OffsiteRestoreState> Restore()
+    {
+        var request = ReadRequest<OffsiteRestoreRequest>() with
+        {
+            Table = call.Request.Name("SourceTableName"),
+            As = call.Request.Name("TargetTableName"),
+        };
+        call.Request.ThrowIfInvalid();
+        if (request is { As: not null, Table: null }) throw new OffsiteException("--as needs --table.");
+        if (ObjectLocation.Parse(request.From) != Offsite.Settings.Location)
+            throw new OffsiteException(
+                $"Nodes restore only from dynamo.offsite.location, {Offsite.Settings.Location}.");
+        await Prepare().ConfigureAwait(false);
+        var found = await Store.Read(OffsiteRestoreState.Key).ConfigureAwait(false);
+        if (found is not null && SweepJson.Decode<OffsiteRestoreState>(found) is var last
+            && (!last.HasEnded() || last.Request.Id == request.Id))
+        {
+            return last.Request with { Id = request.Id } == request ? last : throw new OffsiteException(
+                "Another restore is running. Wait for it, or cancel it by deleting one of its tables.");
+        }
+
+        var state = await Plan(request).ConfigureAwait(false);
+        _ = await Store.CompareAndSet(OffsiteRestoreState.Key, found?.Context ?? default, SweepJson.Encode(state))
+            .ConfigureAwait(false)
+            ?? throw new TaskSupersededException();
+        call.Service.Jobs.Wake();
+        return state;
+    }
+
+    private async Task<OffsiteRestoreState> Plan(OffsiteRestoreRequest request)
+    {
+        var id = await Timeline.Choose(Offsite.Storage, request.Timeline, default).ConfigureAwait(false);
+        var timeline = await Offsite.Open(id, default).ConfigureAwait(false);
+        var points = OffsitePoint.Among(await timeline.ListCommits().ConfigureAwait(false));
+        var commit = points.FindLast(point => !(point.Time > request.Time)) ?? throw new OffsiteException(points is []
+            ? $"The timeline {id} has no restore point."
+            : $"The oldest restore point is {OffsiteCommit.Show(points[0].Time)}.");
+        var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()
+            .ConfigureAwait(false)).Generation);
+        OffsiteRound round;
+        try
+        {
+            round = (await OffsitePoint.Read(timeline, commit).ConfigureAwait(false)).Round;
+        }
+        catch (DamagedObjectException)
+        {
+            // The job reports it, because the search for an intact restore point takes long.
+            return state;
+        }
+
+        var (targets, subject) = (state.TargetsIn(round), $"The restore point {OffsiteCommit.Show(commit.Time)}");
+        var skipped = Array.FindAll(round.Unprotected(), name => (request.Table ?? name) == name);
+        if (skipped.Length > 0 && !request.SkipsUnprotected)
+        {
+            var complete = points.FindLast(point => point.Kind == PointKind.Complete && point.Round < commit.Round);
+            throw new OffsiteException($"{subject} lacks {string.Join(", ", skipped)}, whose upload was unfinished. "
+                + "Restore the other tables with --skip-unprotected"
+                + (complete is null ? "." : $", or use --time {OffsiteCommit.Show(complete.Time)}."));
+        }
+
+        if (targets.Count == 0) throw new OffsiteException($"{subject} has no table {request.Table ?? "to restore"}.");
+        var taken = (await call.Catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)
+            .Select(static table => table.Name).Intersect(targets.Values.Select(static table => table.Name));
+        return taken.FirstOrDefault() is { } existing
+            ? throw new OffsiteException($"The table {existing} exists. Use --table, and --as for another name.")
+            : state with { Tables = targets.Count, Skipped = skipped };
+    }
+
+    private async Task Prepare()
+    {
+        const string Requirement = "Off-site backups cannot be used until every member runs version 0.8.0 or later";
+        if (call.Node.View()?.Rings?.RequireLevel(OffsiteBackups.Level, Requirement) is { } error)
+            throw ApiException.Unavailable(error.Message);
+        await TableOperations.CreateType(call).ConfigureAwait(false);
+    }
+
+    private async Task<OffsiteState> RequireState() => await Offsite.ReadState().ConfigureAwait(false)
+        ?? throw new OffsiteException("Off-site backups are not running. Start them with 'dynamo offsite start'.");
+
+    private T ReadRequest<T>() => Region.Parse<T>(call.Request.Element("Request") ?? default);
+}

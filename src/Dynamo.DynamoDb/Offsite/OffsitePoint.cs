@@ -1,0 +1,63 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>A restore point: a round, and the next one, which has the rest of its transactions.</summary>
+internal sealed record OffsitePoint(OffsiteRound Round, OffsiteManifest Next)
+{
+    /// <summary>Returns the commits that are restore points. Two with one number are those of two clusters.</summary>
+    public static List<OffsiteCommit> Among(IEnumerable<OffsiteCommit> commits) =>
+    [
+        .. commits.GroupBy(static commit => commit.Round).Where(static round => round.Count() == 1)
+            .Select(static round => round.First()).Where(static commit => commit.Kind != PointKind.None),
+    ];
+
+    public static async Task<OffsitePoint> Read(Timeline timeline, OffsiteCommit commit)
+    {
+        await timeline.CheckCommit(commit).ConfigureAwait(false);
+        var next = await timeline.GetJson<OffsiteManifest>(commit.Manifest()).ConfigureAwait(false);
+        return new OffsitePoint(await OffsiteRound.Read(timeline, next.Previous!).ConfigureAwait(false), next);
+    }
+
+    /// <summary>
+    /// Returns the objects to replay over the bases of some tables, and checks that they have no gap.
+    /// </summary>
+    public async Task<List<(long Round, string Name)>> ListChanges(Timeline timeline, IEnumerable<string> tableIds)
+    {
+        var bases = tableIds.ToDictionary(static id => id, id => Round.Tables[id].Base!);
+        var missing = bases.Keys.ToDictionary(static id => id, id => Round.Tables[id].Ends.Sum() - bases[id].Pages);
+        var first = bases.Values.Min(static found => found.ChangedIn) ?? Round.Manifest.Round;
+        Stack<(long, string)> packs = [];
+        for (var manifest = Round.Manifest; ;)
+        {
+            foreach (var pack in Enumerable.Reverse(manifest.Packs))
+            {
+                var needed = pack.Pages.Where(of => bases.GetValueOrDefault(of.Key)?.Round < manifest.Round).ToList();
+                foreach (var (id, pages) in needed) missing[id] -= pages;
+                if (needed.Count > 0) packs.Push((manifest.Round, pack.Name));
+            }
+
+            if (manifest.Round <= first || manifest.Previous is null) break;
+            manifest = await timeline.GetJson<OffsiteManifest>(manifest.Previous).ConfigureAwait(false);
+        }
+
+        return missing.FirstOrDefault(static table => table.Value != 0).Key is { } broken
+            ? throw new OffsiteException($"The archived changes of {Round.Tables[broken].Name} have a gap.")
+            : [.. packs];
+    }
+
+    /// <summary>Returns a test for the round's changes that a restore skips to keep transactions whole.</summary>
+    /// <remarks>All logs count as one shard, with this round as page 0 and the next as page 1.</remarks>
+    public async Task<Func<PackedRow, bool>> FindSkipped(Timeline timeline)
+    {
+        var cut = new RestoreCut([1]);
+        foreach (var (page, manifest) in new[] { Round.Manifest, Next }.Index())
+            foreach (var pack in manifest.Packs)
+                foreach (var row in (await RowPack.Read(timeline, pack.Name).ConfigureAwait(false)).Rows)
+                    cut.Observe(0, page, EntryOf(row));
+        cut.Close();
+        return row => cut.IsUndone(0, 0, EntryOf(row));
+
+        static LogEntry EntryOf(PackedRow row) => new(
+            (byte[])[.. System.Text.Encoding.ASCII.GetBytes(row.Table), .. row.Key],
+            new CapturedChange(default, row.Version, 0, null, null) { Attempt = row.Attempt });
+    }
+}

@@ -1,0 +1,164 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>One attempt to continue a restore. All tables are loaded together, because they share objects.</summary>
+internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, Found stored, CancellationToken cancel)
+{
+    private const int MaxBufferedBytes = 32 << 20;
+
+    private OffsiteRestoreState _state = SweepJson.Decode<OffsiteRestoreState>(stored);
+    private ReadOnlyMemory<byte> _version = stored.Context;
+    private SortedDictionary<string, TableDefinition> _targets = [];
+
+    private OffsiteBackups Offsite => service.Offsite;
+
+    private Catalog Catalog => service.Catalog;
+
+    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    {
+        if (await store.Read(OffsiteRestoreState.Key).ConfigureAwait(false) is { } found)
+            await new OffsiteRestore(service, store, found, cancel).Continue().ConfigureAwait(false);
+    }
+
+    private async Task Continue()
+    {
+        if (_state.HasEnded()) return;
+        try
+        {
+            if (_state.Stage != OffsiteRestoreStage.Discarding) await Fill().ConfigureAwait(false);
+        }
+        catch (OffsiteException error)
+        {
+            await Save(_state with { Stage = OffsiteRestoreStage.Discarding, Error = error.Message })
+                .ConfigureAwait(false);
+            if (error is DamagedObjectException) await AddAdvice().ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is IOException or ApiException)
+        {
+            await Save(_state with { Error = error.Message }).ConfigureAwait(false);
+            throw;
+        }
+
+        if (_state.Stage == OffsiteRestoreStage.Discarding) await Discard().ConfigureAwait(false);
+    }
+
+    private async Task Fill()
+    {
+        var timeline = await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false);
+        var point = await OffsitePoint.Read(timeline, _state.Commit).ConfigureAwait(false);
+        _targets = _state.TargetsIn(point.Round);
+
+        // The new version stops the writes of every earlier attempt.
+        await Save(_state with { Error = null }).ConfigureAwait(false);
+        if (_state.Stage == OffsiteRestoreStage.Creating)
+        {
+            foreach (var target in _targets.Values)
+                await Catalog.TryCreate(target with { CreatedAt = service.Time.GetUtcNow() }).ConfigureAwait(false);
+            await Save(_state with { Stage = OffsiteRestoreStage.Loading }).ConfigureAwait(false);
+        }
+
+        await CheckTargets().ConfigureAwait(false);
+        if (_state.Stage == OffsiteRestoreStage.Loading) await Load(timeline, point).ConfigureAwait(false);
+        foreach (var (id, target) in _targets) await Activate(target, point.Round.Tables[id].Decode())
+            .ConfigureAwait(false);
+        await Save(_state with { Stage = OffsiteRestoreStage.Done }).ConfigureAwait(false);
+        service.Jobs.Wake();
+    }
+
+    private async Task Load(Timeline timeline, OffsitePoint point)
+    {
+        var tables = point.Round.Tables;
+        var isSkipped = await point.FindSkipped(timeline).ConfigureAwait(false);
+        var changes = await point.ListChanges(timeline, _targets.Keys).ConfigureAwait(false);
+        var heads = _targets.Keys.Select(id => tables[id].Base!.Head).OfType<string>();
+        List<(long Round, string Name)> steps = [.. heads.Select(static head => (long.MaxValue, head)), .. changes];
+        var writers = _targets.ToDictionary(
+            static target => target.Key,
+            target => new ItemBatches(store, target.Value, r => Offsite.Persist(r, cancel)));
+        var (step, next, count, bytes) = (_state.Step, _state.NextObject, 0, 0L);
+        while (step < steps.Count)
+        {
+            var (round, name) = (steps[step].Round, next ?? steps[step].Name);
+            (var rows, next) = await Offsite.Persist(() => RowPack.Read(timeline, name), cancel).ConfigureAwait(false);
+            if (next is null) step++;
+            foreach (var row in rows)
+            {
+                if (!row.Writes || !_targets.TryGetValue(row.Table, out var target)
+                    || round <= tables[row.Table].Base!.Round
+                    || (round == point.Round.Manifest.Round && isSkipped(row))) continue;
+                if (!Key.TryIn(target.Bucket, row.Key, out var key)) throw timeline.Damaged(name, []);
+                writers[row.Table].Add(key, row.Image.Length == 0 ? null : new Value { Body = row.Image });
+                count++;
+                bytes += row.Key.Length + row.Image.Length;
+            }
+
+            if (step < steps.Count && bytes < MaxBufferedBytes && count < 4 * store.Limits.SmallTableItems) continue;
+            await Flush(writers.Values).ConfigureAwait(false);
+            await Save(_state with { Step = step, NextObject = next, Rows = _state.Rows + count })
+                .ConfigureAwait(false);
+            (count, bytes) = (0, 0);
+        }
+
+        await Save(_state with { Stage = OffsiteRestoreStage.Activating }).ConfigureAwait(false);
+    }
+
+    private async Task Flush(IEnumerable<ItemBatches> writers)
+    {
+        var pace = new SweepPace(store, SweepPace.Prompt);
+        var guard = new WriteGuard(OffsiteRestoreState.Key, _version);
+        foreach (var writer in writers) await writer.Flush(() => guard, () => pace.EndPage(cancel), cancel)
+            .ConfigureAwait(false);
+        await CheckTargets().ConfigureAwait(false);
+    }
+
+    private async Task CheckTargets()
+    {
+        var ids = (await Catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)
+            .Select(static table => table.Id).ToHashSet();
+        if (_state.Stage == OffsiteRestoreStage.Loading
+            && _targets.Values.FirstOrDefault(target => !ids.Contains(target.Id)) is { } lost)
+            throw new OffsiteException($"The table {lost.Name} was deleted, or another has taken its name.");
+        if ((await Offsite.ReadClock().ConfigureAwait(false)).Generation != _state.Generation)
+            throw new OffsiteException("The cluster has accepted a loss during the restore.");
+    }
+
+    // The history begins only now, because bulk writes bypass the log.
+    private async Task Activate(TableDefinition target, TableDefinition source)
+    {
+        var (viewType, days) = (source.History!.EnabledStream()?.ViewType, source.History.RecoveryDays);
+        var begun = viewType is null && days == 0 ? null
+            : await service.Histories.Begin(target with { CreatedAt = service.Time.GetUtcNow() }, viewType)
+                .ConfigureAwait(false);
+        await Catalog.TryChange(target, old => old.Filling is null || old.IsDeleting ? old : old with
+        {
+            Filling = null,
+            IsDeletionProtected = source.IsDeletionProtected,
+            History = begun is null ? null : begun.History! with { RecoveryDays = days },
+        }).ConfigureAwait(false);
+    }
+
+    private async Task AddAdvice()
+    {
+        var verifier = await OffsiteVerifier.Run(await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        await Save(_state with { Error = $"{_state.Error} {verifier.Advice}" }).ConfigureAwait(false);
+    }
+
+    private async Task Discard()
+    {
+        foreach (var table in (await Catalog.List().ConfigureAwait(false)).Where(IsUnfinished))
+            await Catalog.TryChange(table, old => IsUnfinished(old) ? old with { IsDeleting = true } : old)
+                .ConfigureAwait(false);
+        await Save(_state with { Stage = OffsiteRestoreStage.Failed }).ConfigureAwait(false);
+        service.Jobs.Wake();
+
+        bool IsUnfinished(TableDefinition table) => table.Filling?.Id == _state.Request.Id;
+    }
+
+    private async Task Save(OffsiteRestoreState next)
+    {
+        var saved = await store.CompareAndSet(OffsiteRestoreState.Key, _version, SweepJson.Encode(next))
+            .ConfigureAwait(false);
+        _version = saved?.Context ?? throw new TaskSupersededException();
+        _state = next;
+    }
+}

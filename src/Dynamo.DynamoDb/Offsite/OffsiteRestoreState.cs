@@ -1,0 +1,92 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The options of a restore from off-site backups.</summary>
+/// <param name="Id">A random id, which makes a repeated request harmless.</param>
+/// <param name="From">The location, which must be the configured one.</param>
+internal sealed record OffsiteRestoreRequest(string Id, string From)
+{
+    public string? Timeline { get; init; }
+
+    public DateTimeOffset? Time { get; init; }
+
+    /// <summary>The only table to restore, or null for all.</summary>
+    public string? Table { get; init; }
+
+    /// <summary>A new name for that table, or null.</summary>
+    public string? As { get; init; }
+
+    public bool EnablesTtl { get; init; }
+
+    public bool SkipsUnprotected { get; init; }
+}
+
+/// <summary>The stored progress of the cluster's latest restore. Its version guards the bulk writes.</summary>
+/// <param name="Request">The request.</param>
+/// <param name="Timeline">The timeline's id.</param>
+/// <param name="Commit">The restore point.</param>
+/// <param name="Generation">The <see cref="LogExtent.Generation"/> in which the restore began.</param>
+internal sealed record OffsiteRestoreState(
+    OffsiteRestoreRequest Request, string Timeline, OffsiteCommit Commit, long Generation)
+{
+    public static readonly Key Key = SweepStore.KeyOf("offsite", "restore");
+
+    public OffsiteRestoreStage Stage { get; init; }
+
+    /// <summary>The number of bases and objects with changes that have been written.</summary>
+    public int Step { get; init; }
+
+    /// <summary>The next object of a base that has been begun, or null.</summary>
+    public string? NextObject { get; init; }
+
+    /// <summary>The number of items and changes that have been written.</summary>
+    public long Rows { get; init; }
+
+    public int Tables { get; init; }
+
+    /// <summary>The tables that are left out, because they have no base.</summary>
+    public string[] Skipped { get; init; } = [];
+
+    /// <summary>The reason why the restore has failed or is being retried, or null.</summary>
+    public string? Error { get; init; }
+
+    public bool HasEnded() => Stage is OffsiteRestoreStage.Done or OffsiteRestoreStage.Failed;
+
+    /// <summary>Returns the new definitions by the ids of their sources. Every attempt computes the same.</summary>
+    public SortedDictionary<string, TableDefinition> TargetsIn(OffsiteRound round) => new(
+        round.Tables.Where(table => table.Value.Base is not null
+            && (Request.Table ?? table.Value.Name) == table.Value.Name)
+            .ToDictionary(static table => table.Key, table => Define(table.Value.Decode())),
+        StringComparer.Ordinal);
+
+    private TableDefinition Define(TableDefinition source)
+    {
+        var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(Request.Id + source.Id)).AsSpan(0, 16)).ToString();
+        return source.WithoutHistory().WithId(id) with
+        {
+            Name = Request.As ?? source.Name,
+            IsDeletionProtected = false,
+            TimeToLive = Request.EnablesTtl ? source.TimeToLive : null,
+            Filling = new CopyJob(Request.Id, source.Name, id, Commit.Time) { IsOffsite = true },
+            Indexes = [.. source.Indexes.Select(index => index with
+            {
+                IsBackfilling = false,
+                Build = null,
+                InitialKind = IndexKinds.Inherited(source, index),
+            })],
+        };
+    }
+}
+
+/// <summary>The stages of a restore. The numbers are stored.</summary>
+internal enum OffsiteRestoreStage
+{
+    Creating = 0,
+    Loading = 1,
+    Activating = 2,
+    Done = 3,
+    Discarding = 4,
+    Failed = 5,
+}

@@ -1,0 +1,58 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Verifies the newest restore point as often as bases are taken, and then deletes what has expired.</summary>
+internal static class OffsiteRetention
+{
+    public static async Task Run(DynamoDbService service, SweepStore store, CancellationToken cancel)
+    {
+        var (offsite, now) = (service.Offsite, service.Time.GetUtcNow());
+        if (await offsite.ReadState().ConfigureAwait(false) is not { Error: null, Point.Kind: PointKind.Complete } state
+            || (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery) return;
+        var timeline = await offsite.OpenOwn(state, cancel).ConfigureAwait(false);
+        if (state.Damage is not null && !await HasNewBases(timeline, state).ConfigureAwait(false)) return;
+        if ((await OffsiteVerifier.Run(timeline, [state.Point]).ConfigureAwait(false)).Damage.Min is { } damage)
+        {
+            damage += " New bases are being uploaded.";
+            await state.Change(store, old => old with { Damage = damage, DamagedRound = old.Commit!.Round + 1 })
+                .ConfigureAwait(false);
+            service.Warn($"An off-site backup is damaged. {damage}");
+            return;
+        }
+
+        // A verification takes long, and a deletion that is denied must not make it repeat.
+        var verified = await state.Change(store, old => old with { Damage = null, VerifiedAt = now })
+            .ConfigureAwait(false);
+        if (offsite.Settings.Retention is not { } retention) return;
+        await offsite.CheckGeneration(verified).ConfigureAwait(false);
+        await OffsiteImage.Expire(timeline, retention).ConfigureAwait(false);
+        await Expire(timeline, state.Point, retention).ConfigureAwait(false);
+    }
+
+    private static async Task<bool> HasNewBases(Timeline timeline, OffsiteState state) =>
+        state.Point!.Round > state.DamagedRound + 1 && (await OffsitePoint.Read(timeline, state.Point)
+            .ConfigureAwait(false))
+            .Round.Tables.Values.All(table => table.Base!.Round >= state.DamagedRound);
+
+    // A later round refers only to newer objects, and to those that the first retained one refers to.
+    private static async Task Expire(Timeline timeline, OffsiteCommit verified, TimeSpan retention)
+    {
+        var commits = await timeline.ListCommits().ConfigureAwait(false);
+        var first = OffsitePoint.Among(commits).FindLast(commit =>
+            commit.Kind == PointKind.Complete && commit.Round <= verified.Round
+            && verified.Time - commit.Time >= retention);
+        if (first is null) return;
+        var round = (await OffsitePoint.Read(timeline, first).ConfigureAwait(false)).Round;
+        var bases = round.Tables
+            .SelectMany(static table => table.Value.Bases().Select(kept => Timeline.GroupOf(kept.Round, table.Key)))
+            .ToHashSet();
+        foreach (var commit in commits.TakeWhile(commit => commit != first))
+            await timeline.Delete(commit.Name()).ConfigureAwait(false);
+        var floor = Timeline.GroupOf(round.Floor, "");
+        await foreach (var name in timeline.List("data/").ConfigureAwait(false))
+        {
+            if (string.CompareOrdinal(name, floor) >= 0) break;
+            if (name != round.Manifest.Snapshot && !bases.Contains(name[..(name.LastIndexOf('-') + 1)]))
+                await timeline.Delete(name).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Downloads and checks everything that restore points need. Items and changes are read only once.</summary>
+internal sealed class OffsiteVerifier(Timeline timeline)
+{
+    private readonly Dictionary<string, bool> _bases = [];
+    private long _checkedRound, _damagedRound;
+
+    /// <summary>A message for each damaged object.</summary>
+    public SortedSet<string> Damage { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The restore points that have passed, oldest first.</summary>
+    public List<OffsiteCommit> Intact { get; } = [];
+
+    public string Advice => Intact is [.., var last]
+        ? $"The newest intact restore point is {OffsiteCommit.Show(last.Time)}."
+        : "There is no intact restore point.";
+
+    /// <summary>Checks consecutive commits, or for null, all.</summary>
+    public static async Task<OffsiteVerifier> Run(Timeline timeline, List<OffsiteCommit>? commits = null)
+    {
+        var verifier = new OffsiteVerifier(timeline);
+        commits ??= await timeline.ListCommits().ConfigureAwait(false);
+        foreach (var (before, _) in commits.Zip(commits.Skip(1)).Where(static c => c.Second.Round > c.First.Round + 1))
+            verifier.Damage.Add(timeline.Damaged(OffsiteCommit.PrefixOf(before.Round + 1) + "-*", null).Message);
+        var points = OffsitePoint.Among(commits);
+        foreach (var commit in points)
+            await verifier.Try(() => verifier.Check(commit, isNewest: commit == points[^1])).ConfigureAwait(false);
+        return verifier;
+    }
+
+    /// <summary>Runs a check, and returns false if it has found damage.</summary>
+    public async Task<bool> Try(Func<Task> check)
+    {
+        try
+        {
+            await check().ConfigureAwait(false);
+            return true;
+        }
+        catch (OffsiteException damage)
+        {
+            Damage.Add(damage.Message);
+            return false;
+        }
+    }
+
+    private async Task Check(OffsiteCommit commit, bool isNewest)
+    {
+        var point = await OffsitePoint.Read(timeline, commit).ConfigureAwait(false);
+        var (floor, name) = (point.Round.Floor, (string?)commit.Manifest());
+        for (var round = commit.Round; round >= floor && round > _checkedRound && name is not null; round--)
+        {
+            var current = name;
+            name = null;
+            var isSound = await Try(async () =>
+            {
+                var manifest = await timeline.GetJson<OffsiteManifest>(current).ConfigureAwait(false);
+                name = manifest.Previous;
+                foreach (var pack in manifest.Packs) await RowPack.Read(timeline, pack.Name).ConfigureAwait(false);
+            }).ConfigureAwait(false);
+            if (!isSound) _damagedRound = Math.Max(_damagedRound, round);
+        }
+
+        _checkedRound = commit.Round;
+        var tables = point.Round.Tables.Where(static table => table.Value.Base is not null).ToDictionary();
+        var isIntact = _damagedRound < floor;
+        foreach (var head in tables.Values.Select(static table => table.Base!.Head).OfType<string>())
+        {
+            if (!_bases.TryGetValue(head, out var isSound))
+                _bases[head] = isSound = await Try(() => ReadBase(head)).ConfigureAwait(false);
+            isIntact &= isSound;
+        }
+
+        if (isIntact && isNewest) await point.ListChanges(timeline, tables.Keys).ConfigureAwait(false);
+        if (isIntact) Intact.Add(commit);
+    }
+
+    private async Task ReadBase(string? name)
+    {
+        while (name is not null) name = (await RowPack.Read(timeline, name).ConfigureAwait(false)).Previous;
+    }
+}

@@ -1,0 +1,145 @@
+using System.Diagnostics;
+using Dynamo.DynamoDb;
+using Dynamo.Platform;
+using static Dynamo.Simulation.Tables.OffsiteLedger;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>A run of the offsite profile: transfers under faults, the loss of the cluster, and restores.</summary>
+internal sealed class OffsiteRun
+{
+    private const long Duration = 14 * Second;
+
+    private readonly TableCluster _cluster, _spare;
+    private readonly ConsistentCluster _faults;
+    private readonly RunJournal _journal = new();
+    private readonly SimulatedBucket _bucket;
+    private readonly OffsiteLedger _ledger;
+    private readonly OffsiteOperator _operator;
+
+    private OffsiteRun(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
+    {
+        var random = new Prng(environment.Seed ^ 0x0FF5);
+        var limits = random.Chance(0.5) ? new SweepLimits(2 + random.Below(4), 1 + random.Below(4)) : new();
+        limits = limits with { OffsiteRoundEvery = TimeSpan.FromSeconds(1.5) };
+        var nodes = random.Chance(0.1) ? 3 : 1;
+        var spare = environment with { Seed = random.Next(), Nodes = nodes, Newcomers = 0, Faults = [] };
+        _cluster = new TableCluster(environment, mutant, output) { Limits = limits };
+        _spare = new TableCluster(spare, mutant, output, "spare", _cluster) { Limits = limits };
+        _cluster.Bucket = _spare.Bucket = _bucket = new SimulatedBucket(_cluster)
+        {
+            Settings = new OffsiteSettings(ObjectLocation.Parse(SimulatedBucket.Location)!)
+            {
+                BaseEvery = TimeSpan.FromSeconds(2 + random.Below(8)),
+                Retention = random.Chance(0.3) ? null : TimeSpan.FromSeconds(5 + random.Below(12)),
+            },
+        };
+        _faults = new ConsistentCluster(Simulator);
+        _ledger = new OffsiteLedger(_cluster, _journal);
+        _operator = new OffsiteOperator(_cluster, _journal);
+    }
+
+    private Simulator Simulator => _cluster.Simulator;
+
+    private Prng Random => _cluster.Random;
+
+    public static SimulationReport Run(SimulationEnvironment environment, Mutant? mutant, TextWriter? output)
+    {
+        foreach (var line in environment.Describe()) output?.WriteLine(line);
+        return SimulatedRuntime.OnOwnThread(() => new OffsiteRun(environment, mutant, output).Run());
+    }
+
+    private SimulationReport Run()
+    {
+        var clock = Stopwatch.StartNew();
+        string? crash = null, livenessViolation = null;
+        try
+        {
+            livenessViolation = Simulator.Network.WithoutFaults(() => _faults.Start(() => Await("the start", Prepare)))
+                ?? RunFaults() ?? Recover();
+        }
+        catch (Exception error)
+        {
+            crash = error.ToString();
+        }
+
+        _journal.Report(ConsensusInvariants.Name, Simulator.Invariants!.FirstViolation);
+        return new SimulationReport
+        {
+            Environment = Simulator.Environment,
+            Crash = _cluster.Runtime.Escape ?? crash,
+            NotLive = livenessViolation,
+            Verdict = _journal.Verdict,
+            Situations = _journal.Situations,
+            Acknowledged = _ledger.Acknowledged,
+            VirtualTime = TimeSpan.FromMicroseconds(Simulator.Now),
+            WallTime = clock.Elapsed,
+            Events = Simulator.Events + _spare.Simulator.Events,
+            Hash = Simulator.Trace.Hash,
+        };
+    }
+
+    private async Task Prepare()
+    {
+        await Task.WhenAll(_operator.Create(Idle), _operator.Create(Left));
+        for (var i = 0; i < 6; i++) await _ledger.AddNew(Idle);
+        await _operator.Start();
+        await _operator.Create(Right);
+        StartWithin(8 * Second, 10, _ledger.RunOne);
+        await _operator.Protect();
+    }
+
+    // Each phase returns the liveness violation, or null. Half of the runs lose the cluster in mid-flight.
+    private string? RunFaults()
+    {
+        _bucket.FaultRate = Random.Chance(0.5) ? 0.02 : 0;
+        StartWithin(Duration, Simulator.Environment.Operations, _ledger.RunOne);
+        StartWithin(Duration, 5, _operator.IssueCommand);
+        Simulator.After(Random.Below((int)(3 * Duration)), () => _bucket.DownUntil = _cluster.Now + (4 * Second));
+        Simulator.Run(Duration);
+        var lastPauseEnd = Simulator.Nodes.Max(static node => node.PausedUntil);
+        _faults.HealAll();
+        return Random.Chance(0.5) ? null
+            : _faults.AwaitRing(lastPauseEnd) ?? _faults.AwaitGroups() ?? _cluster.AwaitTasks()
+                ?? Await("the last restore point", Random.Chance(0.4) ? LoseData : _operator.Protect);
+    }
+
+    // A restore point after the loss would lack acknowledged writes.
+    private async Task LoseData()
+    {
+        var administrator = new CarelessAdministrator(_cluster, _journal, static () => { });
+        administrator.BeginRound();
+        for (var i = 0; i < 6; i++) await _ledger.RunOne();
+        administrator.CauseDisaster();
+        await administrator.Recover();
+        await _cluster.Delay(8 * Second);
+    }
+
+    private string? Recover()
+    {
+        // The fault injector may still start a node, which then has no access to the storage.
+        _cluster.Bucket = null;
+        foreach (var node in Simulator.Nodes) Simulator.Kill(node);
+        _spare.Simulator.StartAll();
+        return _spare.Simulator.Network.WithoutFaults(
+            () => Await("the restores", new OffsiteRecovery(_spare, _bucket, _ledger, _journal).Run));
+    }
+
+    private void StartWithin(long limit, int count, Func<Task> task)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            _cluster.Start("a request", async () =>
+            {
+                await _cluster.Delay(Random.Below((int)limit));
+                await task();
+            });
+        }
+    }
+
+    private string? Await(string name, Func<Task> task)
+    {
+        _cluster.Start(name, task);
+        return _cluster.AwaitTasks();
+    }
+}

@@ -1,0 +1,185 @@
+using System.Text.RegularExpressions;
+using Dynamo.Cli.Tests.Copy;
+using Dynamo.DynamoDb;
+using Dynamo.Embedded;
+using Dynamo.Platform;
+
+namespace Dynamo.Cli.Tests;
+
+/// <summary>Off-site backups in a directory.</summary>
+[Trait("Speed", "Slow")]
+public sealed class OffsiteCommandTests : TableCopyFixture
+{
+    private string Location => PathOf("offsite");
+
+    private string Keys => PathOf("keys");
+
+    public override Task InitializeAsync()
+    {
+        Directory.CreateDirectory(Location);
+        return File.WriteAllTextAsync(Keys, new string('a', 64));
+    }
+
+    [Fact]
+    public async Task A_new_cluster_gets_back_tables_and_buckets_with_a_rotated_key()
+    {
+        string firstItem, earlier;
+        await using (var lost = await StartCluster(data: "lost"))
+        {
+            await CreateFilled(lost);
+            await Write(lost, "carts", "ann", "milk");
+            firstItem = await FirstItem(lost);
+            Assert.Contains("not running", Exits(1, await Run(lost, "status")).Text);
+            Exits(0, await Run(lost, "offsite", "start"));
+            Assert.Contains("journals are NOT protected", Exits(0, await Run(lost, "offsite", "wait")).Text);
+            earlier = Regex.Match(Exits(0, await OnStorage("list")).Text, @" to (\S+)").Groups[1].Value;
+            await File.WriteAllLinesAsync(Keys, [new('b', 64), new('a', 64)]);
+            await Put(lost, 2, "paid");
+            await Sdk(lost).DeleteItemAsync(Orders, KeyOf(3));
+            Exits(0, await Run(lost, "offsite", "wait"));
+            Exits(0, await Run(lost, "backup", "--all", "--to", PathOf("local"), "--offsite", Location));
+            Assert.Contains("the newest image is", (await Run(lost, "status")).Text);
+            using var http = new HttpClient();
+            await Eventually(async () => (await http.GetStringAsync(new Uri($"{lost["node1"].Url}/metrics")))
+                .Contains("\ndynamo_offsite_image_age_seconds ", StringComparison.Ordinal));
+        }
+
+        await File.WriteAllTextAsync(Keys, new string('c', 64));
+        Assert.Contains($"No key in {Keys}", Exits(1, await OnStorage("verify")).Error);
+        await File.WriteAllTextAsync(Keys, new string('b', 64));
+        Assert.Contains("Intact images: 1", Exits(0, await OnStorage("verify")).Text);
+
+        await using var rebuilt = await StartCluster(nodes: 3);
+        Exits(0, await Restore(rebuilt, "--time", earlier, "--enable-ttl"));
+        await AssertFilled(rebuilt, firstItem);
+        Assert.Contains("orders exists", Exits(1, await Restore(rebuilt)).Error);
+        Assert.Contains("oldest restore point", Exits(1, await Restore(rebuilt, "--time", "2001-01-01T00:00Z")).Error);
+        Exits(0, await Restore(rebuilt, "--table", Orders, "--as", "latest"));
+        Assert.Equal("1=open 2=paid", await States(rebuilt, "by-state", "latest"));
+        Assert.Null((await Sdk(rebuilt).DescribeTimeToLiveAsync("latest")).TimeToLiveDescription.AttributeName);
+        Exits(0, await OnStorage("fetch", "--to", PathOf("fetched")));
+        Exits(0, await Copy(PathOf("fetched"), rebuilt, "--type", "default"));
+        Assert.Equal("milk", await Read(rebuilt, "carts", "ann"));
+    }
+
+    [Fact]
+    public async Task A_missing_truncated_or_altered_object_fails_verify_and_the_restore_by_name()
+    {
+        await using (var lost = await StartCluster())
+        {
+            Exits(0, await Run(lost, "offsite", "start"));
+            Exits(0, await Run(lost, "offsite", "wait"));
+            await CreateFilled(lost);
+            Exits(0, await Run(lost, "offsite", "wait"));
+        }
+
+        await using var rebuilt = await StartCluster();
+        var changes = Objects("*-changes-*")[0];
+        foreach (var path in (string[])[changes, Objects("*-manifest-*")[1], Objects("*-Complete-*")[1]])
+        {
+            var intact = await File.ReadAllBytesAsync(path);
+            foreach (var damaged in (byte[]?[])[null, intact[..^1], [.. intact[..^1], (byte)(1 ^ intact[^1])]])
+            {
+                File.Delete(path);
+                if (damaged is not null) await File.WriteAllBytesAsync(path, damaged);
+                Assert.Contains(Path.GetFileName(path)[..11], Exits(1, await OnStorage("verify")).Text);
+                if (path != changes) continue;
+                Assert.Matches($"{Path.GetFileName(path)}.*newest intact", Exits(1, await Restore(rebuilt)).Error);
+            }
+
+            await File.WriteAllBytesAsync(path, intact);
+        }
+
+        Exits(0, await Restore(rebuilt));
+        Assert.Equal("1=open 2=open 3=open", await States(rebuilt));
+    }
+
+    [Fact]
+    public async Task A_copy_of_the_disks_cannot_change_the_backups_of_the_original()
+    {
+        await using (var production = await StartCluster(data: "data"))
+        {
+            Exits(0, await Run(production, "offsite", "start"));
+            await CreateFilled(production);
+            Exits(0, await Run(production, "offsite", "wait"));
+        }
+
+        var disk = Directory.GetFiles(PathOf("data"), "*", SearchOption.AllDirectories)
+            .ToDictionary(static path => path, File.ReadAllBytes);
+        await using (var production = await StartCluster(data: "data"))
+            Exits(0, await Run(production, "offsite", "wait"));
+        Directory.Delete(PathOf("data"), recursive: true);
+        foreach (var (path, content) in disk)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            await File.WriteAllBytesAsync(path, content);
+        }
+
+        var (before, id) = (Objects("*"), Path.GetFileName(Directory.GetFiles(Path.Combine(Location, "timelines"))[0]));
+        await using var staging = await StartCluster(data: "data");
+        await Put(staging, 1, "tested");
+        await Eventually(async () => (await Run(staging, "offsite")).Text.Contains("Another cluster"));
+        Exits(1, await Run(staging, "backup", "--all", "--to", PathOf("local"), "--offsite", Location));
+        Exits(0, await Run(staging, "offsite", "start"));
+        Exits(0, await Run(staging, "offsite", "wait"));
+        Exits(1, await OnStorage("delete", "--timeline", id, "--force"));
+        Assert.Equal(before, Objects("*").Where(path => path.Contains(id)));
+        Assert.Contains("--timeline", Exits(1, await OnStorage("verify")).Error);
+    }
+
+    [Fact]
+    public async Task Only_a_replaced_timeline_is_deleted_and_a_missing_directory_is_not_created()
+    {
+        var store = new DirectoryStore(Location);
+        string[] ids = [await Timeline.Create(store, null, default), await Timeline.Create(store, null, default)];
+        foreach (var (day, id) in ids.Index())
+        {
+            await new Timeline(store, id, null, default)
+                .PutCommit(new(2, DateTimeOffset.UnixEpoch.AddDays(day), PointKind.Complete, new string('0', 64)));
+        }
+
+        Exits(1, await OnStorage("delete", "--timeline", ids[1], "--force"));
+        Exits(2, await OnStorage("delete", "--timeline", ids[0]));
+        Exits(0, await OnStorage("delete", "--timeline", ids[0], "--force"));
+        Assert.Equal([true, true], Objects("*").Select(path => path.Contains(ids[1])));
+        Directory.Delete(Location, recursive: true);
+        await using var cluster = await StartCluster();
+        Assert.Contains(Location, Exits(1, await Run(cluster, "offsite", "start")).Error);
+        Assert.False(Directory.Exists(Location));
+    }
+
+    private string[] Objects(string pattern) =>
+        [.. Directory.GetFiles(Location, pattern, SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+
+    private Task<ToolRun> WithKeys(string[] line) =>
+        ToolRun.With(new Dictionary<string, string> { ["DYNAMO_OFFSITE_KEY_FILE"] = Keys }, line);
+
+    private Task<ToolRun> Run(EmbeddedCluster at, params string[] line) =>
+        WithKeys([.. line, "--url", at["node1"].Url]);
+
+    private Task<ToolRun> OnStorage(params string[] line) => WithKeys(["offsite", .. line, "--from", Location]);
+
+    private Task<ToolRun> Restore(EmbeddedCluster cluster, params string[] options) =>
+        Run(cluster, ["offsite", "restore", "--from", Location, .. options]);
+
+    private async Task<EmbeddedCluster> StartCluster(int nodes = 1, string? data = null)
+    {
+        var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions
+        {
+            Nodes = nodes,
+            Partitions = nodes == 1 ? 8 : 16,
+            HttpPort = 0,
+            DynamoDbPort = 0,
+            DataFolder = data is null ? null : PathOf(data),
+            Offsite = new OffsiteSettings(ObjectLocation.Parse(Location)!) { KeyFile = Keys },
+        });
+        foreach (var service in cluster.Nodes.Select(static node => node.Tables!))
+        {
+            service.Store.Limits = new SweepLimits { OffsiteRoundEvery = TimeSpan.FromMilliseconds(250) };
+            service.Jobs.Wake();
+        }
+
+        await cluster.WhenConnected();
+        return cluster;
+    }
+}
