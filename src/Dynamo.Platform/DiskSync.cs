@@ -57,7 +57,8 @@ internal static class DiskSync
         return error is InvalidArgument or NoSuchControl or NotSupported ? Call(Sync, file) : error;
     }
 
-    /// <summary>Makes the names of a directory's files durable. Windows needs no such step.</summary>
+    /// <summary>Makes the names of a directory's files durable.</summary>
+    /// <remarks>Windows has no such call, so <see cref="Rename"/> writes through there.</remarks>
     /// <exception cref="IOException">The sync failed.</exception>
     public static void Directory(string path)
     {
@@ -66,7 +67,8 @@ internal static class DiskSync
         if (descriptor < 0) throw ErrorOf(Marshal.GetLastPInvokeError(), path);
         using var directory = new SafeFileHandle(descriptor, ownsHandle: true);
         // Some network file systems cannot sync a directory, and report an invalid argument.
-        if (Call(Sync, directory) is var error and not (0 or InvalidArgument)) throw ErrorOf(error, path);
+        var error = OperatingSystem.IsMacOS() ? TryData(directory) : Call(Sync, directory);
+        if (error is not (0 or InvalidArgument)) throw ErrorOf(error, path);
     }
 
     /// <summary>Makes the creation, renaming or deletion of a file or directory durable.</summary>

@@ -44,7 +44,7 @@ internal static class PrivateFiles
             DiskSync.File(file);
         }
 
-        File.Move(temporary, path, overwrite: true);
+        Rename.File(temporary, path, overwrite: true);
         DiskSync.ParentOf(path);
     }
 

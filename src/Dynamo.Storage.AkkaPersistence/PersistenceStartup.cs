@@ -86,8 +86,8 @@ internal static class PersistenceStartup
 
                 // Otherwise a node that later lost its directory would resume from this outdated journal.
                 await engine.SetAttached(false).ConfigureAwait(false);
-                if (key is null) File.Move(export.Database, path, overwrite: true);
-                else new EncryptedFiles(path).Encrypt(key, target => File.Move(export.Database, target));
+                if (key is null) Rename.File(export.Database, path, overwrite: true);
+                else new EncryptedFiles(path).Encrypt(key, target => Rename.File(export.Database, target));
 
                 // Until the rename is durable, a power failure can bring back the marker, which needs the journal.
                 DiskSync.Directory(options.Folder);

@@ -35,7 +35,7 @@ public static class CompactedStore
             PrivateFiles.TryCreateEmpty(draft);
             Copy(path, draft, key);
             var before = new FileInfo(path).Length;
-            File.Move(draft, path, overwrite: true);
+            Rename.File(draft, path, overwrite: true);
             DiskSync.Directory(folder);
             return (before, new FileInfo(path).Length);
         }

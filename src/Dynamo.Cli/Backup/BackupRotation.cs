@@ -125,7 +125,7 @@ internal sealed class BackupRotation
     {
         var (backup, target) = (Path.Combine(_folder, node), Path.Combine(_kept ??= CreateKeptDirectory(), node));
         if (Directory.Exists(target)) Directory.Delete(backup, recursive: true);
-        else Directory.Move(backup, target);
+        else Rename.Directory(backup, target);
 
         // The backups that are newer do not move with it.
         BackupSet.Unmark(target);

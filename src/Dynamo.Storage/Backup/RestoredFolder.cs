@@ -74,7 +74,7 @@ public static class RestoredFolder
             if (!wholeCluster)
             {
                 DiskSync.Directory(staging);
-                Directory.Move(staging, target);
+                Rename.Directory(staging, target);
                 DiskSync.Directory(data);
                 return manifest;
             }
@@ -83,7 +83,7 @@ public static class RestoredFolder
             SqliteEngine.Delete(data);
             BackupStore.ConvertToStore(staged.DatabaseFor(key), key);
             foreach (var file in Directory.GetFiles(staging).OrderBy(file => file == staged.Path))
-                File.Move(file, Path.Combine(data, Path.GetFileName(file)), overwrite: true);
+                Rename.File(file, Path.Combine(data, Path.GetFileName(file)), overwrite: true);
             DiskSync.Directory(data);
             Directory.Delete(staging, recursive: true);
             return manifest;

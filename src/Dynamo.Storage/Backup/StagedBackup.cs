@@ -54,7 +54,7 @@ internal sealed class StagedBackup(string target)
         foreach (var name in Files.Where(name => File.Exists(Path.Combine(Folder, name))))
         {
             DiskSync.File(Path.Combine(Folder, name));
-            File.Move(Path.Combine(Folder, name), Path.Combine(target, name));
+            Rename.File(Path.Combine(Folder, name), Path.Combine(target, name));
         }
 
         Directory.Delete(Folder);

@@ -30,7 +30,7 @@ internal sealed class StagedNodeBackup : IDisposable
         PrivateFiles.TryRestrict(PrivateFiles.CreateDirectory(_staging));
         var store = Path.Combine(_staging, SqliteEngine.FileName);
         var encrypted = EncryptedFiles.In(_staging).Encrypted;
-        if (File.Exists(encrypted)) File.Move(encrypted, store, overwrite: true);
+        if (File.Exists(encrypted)) Rename.File(encrypted, store, overwrite: true);
         var previous = EncryptedFiles.In(_current);
         var last = File.Exists(previous.Encrypted) ? previous.Encrypted : previous.Path;
         if (!File.Exists(store) && File.Exists(last)) SeedFromPrevious(last, store);
@@ -56,7 +56,7 @@ internal sealed class StagedNodeBackup : IDisposable
         if (!Directory.Exists(old)) return current;
         DiskSync.Directory(folder);
         if (Directory.Exists(current)) Directory.Delete(old, recursive: true);
-        else Directory.Move(old, current);
+        else Rename.Directory(old, current);
         return current;
     }
 
@@ -84,7 +84,7 @@ internal sealed class StagedNodeBackup : IDisposable
         var contents = Check(_store.Name, mark, key);
         if (key is not null)
         {
-            File.Move(_store.Name, EncryptedFiles.In(_staging).Encrypted);
+            Rename.File(_store.Name, EncryptedFiles.In(_staging).Encrypted);
             key.Wrapped.Write(_store.Name);
         }
 
@@ -103,8 +103,8 @@ internal sealed class StagedNodeBackup : IDisposable
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(first._old)!);
         foreach (var backup in backups)
         {
-            if (Directory.Exists(backup._current)) Directory.Move(backup._current, backup._old);
-            Directory.Move(backup._staging, backup._current);
+            if (Directory.Exists(backup._current)) Rename.Directory(backup._current, backup._old);
+            Rename.Directory(backup._staging, backup._current);
         }
 
         // The previous backups are deleted only once a power failure can no longer undo the renames.
@@ -137,7 +137,7 @@ internal sealed class StagedNodeBackup : IDisposable
         {
             // On a copy-on-write file system this takes neither time nor space.
             File.Copy(last, copy, overwrite: true);
-            File.Move(copy, store);
+            Rename.File(copy, store);
         }
         catch (IOException)
         {

@@ -83,7 +83,7 @@ internal sealed class EncryptedFiles(string path)
         DeleteDatabase(Encrypted);
         write(Encrypted);
         DiskSync.ParentOf(path);
-        File.Move(Pending, path, overwrite: true);
+        Rename.File(Pending, path, overwrite: true);
     });
 
     /// <summary>Atomically replaces the encrypted database with a plaintext one.</summary>
@@ -92,14 +92,14 @@ internal sealed class EncryptedFiles(string path)
     {
         DeleteDatabase(PlainDraft);
         write(PlainDraft);
-        File.Move(PlainDraft, path, overwrite: true);
+        Rename.File(PlainDraft, path, overwrite: true);
     });
 
     /// <summary>Removes the database in either form. After an interruption, it is whole or missing.</summary>
     /// <exception cref="IOException">A file cannot be removed.</exception>
     public void Delete()
     {
-        if (WrappedKey.Read(path) is not null) File.Move(path, Pending, overwrite: true);
+        if (WrappedKey.Read(path) is not null) Rename.File(path, Pending, overwrite: true);
         CleanUp();
         DeleteDatabase(Encrypted);
         DeleteDatabase(path);

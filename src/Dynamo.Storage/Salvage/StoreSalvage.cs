@@ -64,7 +64,7 @@ internal static class StoreSalvage
                 var key = files.Unlock(OperatorKeys.Read(keyFile));
                 if (Directory.Exists(draft)) Directory.Delete(draft, recursive: true);
                 if (!TryPrepare(folder, draft, keepsAll, key)) return null;
-                Directory.Move(draft, ready);
+                Rename.Directory(draft, ready);
                 DiskSync.Directory(folder);
             }
 
@@ -157,19 +157,19 @@ internal static class StoreSalvage
         if (Path.Combine(newStore, Path.GetFileName(path)) is var database && File.Exists(database))
         {
             foreach (var file in SqliteEngine.FilesOf(path).Where(File.Exists))
-                File.Move(file, Path.Combine(ready, Path.GetFileName(file)));
+                Rename.File(file, Path.Combine(ready, Path.GetFileName(file)));
             if (Directory.Exists(Path.Combine(ready, Staged)))
-                Directory.Move(Path.Combine(ready, Staged), Path.Combine(folder, Staged));
+                Rename.Directory(Path.Combine(ready, Staged), Path.Combine(folder, Staged));
             // The old logs must be gone for good before they could be applied to the new database.
             DiskSync.Directory(ready);
             DiskSync.Directory(folder);
-            File.Move(database, path);
+            Rename.File(database, path);
             DiskSync.Directory(folder);
         }
 
         if (Directory.Exists(newStore)) Directory.Delete(newStore, recursive: true);
         var damagedFiles = Path.Combine(folder, Path.GetFileName(report.DamagedFiles));
-        Directory.Move(ready, damagedFiles);
+        Rename.Directory(ready, damagedFiles);
         DiskSync.Directory(folder);
         return report with { DamagedFiles = damagedFiles };
     }

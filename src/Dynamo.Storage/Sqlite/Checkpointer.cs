@@ -132,7 +132,7 @@ internal sealed class Checkpointer : IDisposable
         var connection = new Connection(_path, _options, readOnly: false);
         try
         {
-            connection.Execute("PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON");
+            connection.Execute("PRAGMA synchronous = FULL");
             return connection;
         }
         catch

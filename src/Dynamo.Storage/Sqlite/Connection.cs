@@ -31,6 +31,8 @@ internal class Connection : IDisposable
         try
         {
             Handle.Configure((int)options.LockTimeout.TotalMilliseconds);
+            // On macOS, a plain fsync leaves data in the drive's cache. Any connection may checkpoint when it closes.
+            Execute("PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON");
             Execute($"PRAGMA cache_size = -{options.CacheBytes >> 10}; PRAGMA cell_size_check = ON");
             if (options.IsBackup && Number("PRAGMA user_version") == 1) Execute(Schema.Format1Views);
         }

@@ -147,8 +147,7 @@ internal static class Schema
     public static long Begin(Connection connection, string path)
     {
         // Always FULL: the open count is part of every hint stamp and must never repeat.
-        connection.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; "
-            + "PRAGMA checkpoint_fullfsync = ON; BEGIN IMMEDIATE");
+        connection.Execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; BEGIN IMMEDIATE");
         var version = connection.Number("PRAGMA user_version");
         if (version == 0 && connection.Number("SELECT COUNT(*) FROM sqlite_master") == 0)
         {

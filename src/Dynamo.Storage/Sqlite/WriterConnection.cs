@@ -37,7 +37,7 @@ internal sealed class WriterConnection : Connection
         {
             // Automatic checkpoints are off: Checkpointer runs them on its own thread, so that no put waits.
             var sync = options.Sync == SyncMode.Full ? "FULL" : "NORMAL";
-            Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = {sync}; PRAGMA fullfsync = ON; "
+            Execute($"PRAGMA journal_mode = WAL; PRAGMA synchronous = {sync}; "
                 + "PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 67108864");
             // The encrypting library would rewrite every page that is freed, although it is unreadable without the key.
             if (options.DataKey is not null) Execute("PRAGMA secure_delete = OFF");
