@@ -69,7 +69,8 @@ internal sealed class AccessOptions(Terminal terminal, string prefix, string var
         if (parse.GetValue(_token) is not null) yield return "--token TOKEN";
         else if (parse.GetValue(_tokenFile) is null && terminal.Variable($"{variables}TOKEN") is not null)
         {
-            if (!isGlobal) yield return $"--token \"${variables}TOKEN\"";
+            var reference = OperatingSystem.IsWindows() ? $"%{variables}TOKEN%" : $"${variables}TOKEN";
+            if (!isGlobal) yield return $"--token \"{reference}\"";
         }
         else if (FileOf(_tokenFile, "TOKEN_FILE") is { } tokenFile) yield return $"--token-file {tokenFile}";
 

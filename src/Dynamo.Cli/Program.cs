@@ -1,3 +1,5 @@
 using Dynamo.Cli;
+using Dynamo.Platform;
 
+UnicodeConsole.Enable();
 return await CommandLine.Run(args, Terminal.Standard());

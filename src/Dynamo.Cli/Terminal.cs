@@ -62,7 +62,7 @@ internal sealed class Terminal
 
     /// <summary>Returns the terminal of this process.</summary>
     public static Terminal Standard() =>
-        new(Console.OpenStandardOutput(), Console.Error, interactive: !Console.IsOutputRedirected)
+        new(UnicodeConsole.OpenOutput(), Console.Error, interactive: !Console.IsOutputRedirected)
         {
             IsOutputClosed = StandardOutput.IsClosed,
         };

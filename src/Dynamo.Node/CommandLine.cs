@@ -13,6 +13,7 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
           --check         validate the configuration and exit
           --json          with --check: print the parsed configuration as JSON
           --reference     print every setting with its unit, range and default
+          --service LOG   run as a Windows service that logs to the file LOG; see docs/operations/windows.md
 
         Set OTEL_EXPORTER_OTLP_ENDPOINT to export traces; see docs/reference/traces.md.
 
@@ -31,11 +32,14 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
         In a checkout, run dynamo-node as: dotnet run --project src/Dynamo.Node --
         """;
 
+    /// <summary>The log file if the node runs as a Windows service, otherwise null.</summary>
+    public string? ServiceLog { get; init; }
+
     /// <summary>Parses the arguments.</summary>
     /// <exception cref="ConfigException">An argument is invalid.</exception>
     public static CommandLine Parse(string[] args)
     {
-        string? config = null;
+        string? config = null, serviceLog = null;
         var assignments = new List<string>();
         var (check, json, reference, help) = (false, false, false, false);
         for (var i = 0; i < args.Length; i++)
@@ -48,6 +52,9 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
                 throw new ConfigException(["--config needs a file, such as --config config/node.conf."]);
             else if (args[i] is "-D" && i + 1 == args.Length)
                 throw new ConfigException(["-D needs a setting, such as -D dynamo.node.name=node1."]);
+            else if (args[i] is "--service" && args[(i + 1)..] is not [[not '-', ..], ..])
+                throw new ConfigException([@"--service needs a log file, such as --service C:\dynamo\node.log."]);
+            else if (args[i] is "--service") serviceLog = args[++i];
             else if (args[i] is "--config") config = args[++i];
             else if (args[i].StartsWith("--config=", StringComparison.Ordinal)) config = args[i]["--config=".Length..];
             else if (args[i] is "-D") assignments.Add(args[++i]);
@@ -56,6 +63,6 @@ internal sealed record CommandLine(string? Config, IReadOnlyList<string> Assignm
             else throw new ConfigException([$"{HoconSource.WithoutSecret(args[i])} is not a valid argument; see --help."]);
         }
 
-        return new CommandLine(config, assignments, check, json, reference, help);
+        return new CommandLine(config, assignments, check, json, reference, help) { ServiceLog = serviceLog };
     }
 }

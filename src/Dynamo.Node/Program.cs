@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Dynamo.Actors;
 using Dynamo.Http;
 using Dynamo.Node;
+using Dynamo.Platform;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
@@ -15,11 +16,24 @@ var signalDebounce = TimeSpan.FromSeconds(1);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 
+UnicodeConsole.Enable();
 try
 {
     var command = CommandLine.Parse(args);
     if (command.Help) return Print(CommandLine.HelpText);
     if (command.Reference) return Print(NodeConfig.Reference.TrimEnd());
+    if (command.ServiceLog is null || command.Check) return await Run(command);
+    return OperatingSystem.IsWindows()
+        ? WindowsService.Run(command, Run, () => stop.TrySetResult(), CodeOf)
+        : Fail(invalidConfig, "--service works only on Windows. With systemd, use config/dynamo.service.");
+}
+catch (Exception fault) when (CodeOf(fault) is not failed)
+{
+    return Fail(CodeOf(fault), fault.Message);
+}
+
+async Task<int> Run(CommandLine command)
+{
     if (command is { Config: null, Assignments.Count: 0 }) return Fail(invalidConfig, CommandLine.FirstSteps);
     var config = NodeConfig.Load(command.Config, command.Assignments);
     var (self, founding) = (config.Node.Self, config.Node.Founding);
@@ -33,13 +47,10 @@ try
     await using var node = await HostedNode.StartAsync(config);
     Print($"{self} listening on {node.ListenUrl} ({node.Actors.Address})");
     if (node.DynamoDbUrl.Length > 0) Print($"{self} serves the DynamoDB API on port {new Uri(node.DynamoDbUrl).Port}");
+    ParentPipe.Watch(() => stop.TrySetResult());
     if (await Task.WhenAny(stop.Task, node.Ended) == node.Ended) await node.Ended;
     await node.Drain();
     return stop.Task.IsCompleted ? clean : Fail(failed, "The actor system terminated unexpectedly.");
-}
-catch (Exception fault) when (CodeOf(fault) is not failed)
-{
-    return Fail(CodeOf(fault), fault.Message);
 }
 
 void Stop(PosixSignalContext context)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Dynamo.Platform;
 using Dynamo.Simulation;
 using Dynamo.Simulation.Tables;
 
@@ -142,7 +143,7 @@ internal static class SimulateCommand
     {
         if (!trace)
             foreach (var line in environment.Describe()) terminal.Text.WriteLine(line);
-        using var traceWriter = trace ? new StreamWriter(Console.OpenStandardOutput(), bufferSize: 1 << 16) : null;
+        using var traceWriter = trace ? new StreamWriter(UnicodeConsole.OpenOutput(), bufferSize: 1 << 16) : null;
         var report = Simulations.Run(environment, bug?.Name, traceWriter);
         traceWriter?.Flush();
         foreach (var finding in report.Findings) terminal.Text.WriteLine(finding);

@@ -9,7 +9,8 @@ internal static class UpCommand
 
     private const string Details = """
         The nodes are named node1, node2, ... and serve HTTP on 127.0.0.1, on consecutive ports from --http. A line that
-        starts with "ready:" is printed once all of them are connected. Ctrl-C or SIGTERM stops them cleanly.
+        starts with "ready:" is printed once all of them are connected. Ctrl-C or SIGTERM stops them cleanly. They
+        also stop if this command is killed.
 
         Each node serves Riak's Protocol Buffers API on its HTTP port - 11: 8087, 8088, ...
 

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Text;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
 using Dynamo.Platform;
@@ -25,7 +26,10 @@ internal sealed class NodeProcess : IAsyncDisposable
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardOutputEncoding = Encoding.UTF8,
+            StandardErrorEncoding = Encoding.UTF8,
             RedirectStandardInput = true,
+            Environment = { [ParentPipe.Variable] = "1" },
         };
         _process = new Process { StartInfo = start };
         _process.OutputDataReceived += (_, e) => OnOutput(e.Data, isError: false);
@@ -85,6 +89,8 @@ internal sealed class NodeProcess : IAsyncDisposable
     public async Task<int?> Stop(TimeSpan limit)
     {
         IsStopping = true;
+        _process.StandardInput.Close();
+        // Older node programs do not watch their input.
         Signals.Terminate(_process);
         try
         {
@@ -106,7 +112,6 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     private async Task<int> Run()
     {
-        _process.StandardInput.Close();
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
         await _process.WaitForExitAsync();

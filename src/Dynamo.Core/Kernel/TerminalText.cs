@@ -26,9 +26,28 @@ internal static class TerminalText
         return escaped.ToString();
     }
 
-    /// <summary>Quotes text, if necessary, so that a POSIX shell reads it as one word.</summary>
-    public static string ShellWord(string text) =>
-        text.Length > 0 && text.All(static c => char.IsAsciiLetterOrDigit(c) || "_-+=.,:/@%".Contains(c))
-            ? text
-            : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    /// <summary>Quotes text, if necessary, as one word for a POSIX shell, or for cmd.exe on Windows.</summary>
+    public static string ShellWord(string text) => OperatingSystem.IsWindows() ? CmdWord(text) : PosixWord(text);
+
+    private static string PosixWord(string text) =>
+        IsPlain(text, "_-+=.,:/@%") ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+
+    private static string CmdWord(string text)
+    {
+        if (IsPlain(text, @"_-+=.:/\")) return text;
+        var word = new StringBuilder("\"");
+        var backslashes = 0;
+        foreach (var c in text)
+        {
+            // Programs halve the backslashes before a quote. cmd.exe expands %NAME% even inside quotes.
+            if (c is '"' or '%') word.Append('\\', backslashes).Append(c == '"' ? "\"\"" : "\"^%\"");
+            else word.Append(c);
+            backslashes = c == '\\' ? backslashes + 1 : 0;
+        }
+
+        return word.Append('\\', backslashes).Append('"').ToString();
+    }
+
+    private static bool IsPlain(string text, string punctuation) =>
+        text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || punctuation.Contains(c));
 }
