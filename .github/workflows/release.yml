@@ -73,6 +73,7 @@ jobs:
         with:
           global-json-file: global.json
       - run: dotnet pack Packages.slnf -c Release -o artifacts -p:Version="$RELEASE"
+      - run: dotnet pack src/Dynamo.Aspire -c Release -o artifacts -p:Version="$RELEASE" -p:BuildNode=false
       - name: Install and run the tool
         run: |
           dotnet tool install Dynamo.Cli --version "$RELEASE" --source artifacts --tool-path "$RUNNER_TEMP/tool"

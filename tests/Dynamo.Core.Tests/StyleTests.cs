@@ -15,7 +15,7 @@ public class StyleTests
         "Dynamo.Hosting", "Dynamo.Hosting.Akka", "Dynamo.Hosting.Node", "Dynamo.Hosting.Akka.Node", "Dynamo.AspNetCore",
         "Dynamo.Packages.Tests", "Dynamo.Actors.Testing", "Dynamo.Docs.Tests",
         "Dynamo.Remoting", "Dynamo.Client.Testing", "Dynamo.Coordination", "Dynamo.Persistence", "ShardedAccounts",
-        "Dynamo.Storage.AkkaPersistence", "Dynamo.Storage.Tests",
+        "Dynamo.Storage.AkkaPersistence", "Dynamo.Storage.Tests", "AppHost", "Shop", "AspireCheck",
     ];
 
     [Fact]

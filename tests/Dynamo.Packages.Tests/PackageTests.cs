@@ -133,7 +133,8 @@ public sealed class PackageTests(PackageFixture outside)
     [Fact]
     public void The_packages_page_lists_exactly_the_packed_packages()
     {
-        var packed = new SortedSet<string>();
+        // This package is outside the solution, and is packed by tests/platforms/aspire.
+        var packed = new SortedSet<string> { "Dynamo.Aspire" };
         foreach (var file in Directory.GetFiles(outside.Packages, "*.nupkg"))
         {
             using var package = ZipFile.OpenRead(file);

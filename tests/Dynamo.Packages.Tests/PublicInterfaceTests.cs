@@ -29,6 +29,8 @@ public class PublicInterfaceTests
     private static IEnumerable<string> PackageAssemblies() =>
         from directory in Directory.GetDirectories(Path.Combine(PackageFixture.Checkout, "src"))
         where File.Exists(Path.Combine(directory, "PublicAPI.Shipped.txt"))
+        // The solution does not build this package, which has no interfaces.
+        where Path.GetFileName(directory) != "Dynamo.Aspire"
         let project = Directory.GetFiles(directory, "*.csproj").Single()
         let name = XDocument.Load(project).Descendants("AssemblyName").SingleOrDefault()?.Value
             ?? Path.GetFileNameWithoutExtension(project)

@@ -59,14 +59,15 @@ public sealed class ProjectTests : IDisposable
     public void A_successful_build_has_no_missing_packages() => Assert.Empty(ProjectBuild.MissingPackages(new DotNetRun(0, [])));
 
     [Fact]
-    public void Every_project_that_restores_from_the_ordinary_feed_is_in_the_solution()
+    public void Every_project_that_restores_from_the_ordinary_feed_is_in_the_solution_except_for_Aspire()
     {
         var onDisk = new[] { "src", "tests", "tools", "samples" }
             .SelectMany(static folder => Directory.GetDirectories(Repository.At(folder)))
             .SelectMany(static folder => Directory.GetFiles(folder, "*.csproj"))
             .Where(static path => !path.Contains("MultiNode", StringComparison.Ordinal));
 
-        Assert.Empty(onDisk.Except(Project.InSolution().Select(static project => project.Path)));
+        var outside = onDisk.Except(Project.InSolution().Select(static project => project.Path));
+        Assert.Equal("Dynamo.Aspire.csproj", Path.GetFileName(Assert.Single(outside)));
     }
 
     private static string NotFound(string package) =>

@@ -1,0 +1,36 @@
+using Aspire.Hosting;
+
+namespace Dynamo.Aspire;
+
+/// <summary>A cluster's data directory, with one subdirectory per node.</summary>
+internal sealed class ClusterData(string cluster, int nodes)
+{
+    // Node processes need durable storage for tables, so even a disposable cluster is not kept in memory.
+    private readonly Lazy<string> _temporary =
+        new(static () => Directory.CreateTempSubdirectory("dynamo-aspire-").FullName);
+
+    private string? _kept;
+
+    public string Folder => _kept ?? _temporary.Value;
+
+    /// <summary>Selects a directory that outlives the app host.</summary>
+    /// <exception cref="DistributedApplicationException">The data is that of another number of nodes.</exception>
+    public void KeepIn(string folder)
+    {
+        _kept = folder;
+        if (!Directory.Exists(folder)) return;
+        // Existing nodes would reject a changed member list, but added ones would create the stores of a new cluster.
+        var stored = new DirectoryInfo(Folder).GetDirectories("node*")
+            .Max(static node => int.TryParse(node.Name["node".Length..], out var number) ? number : (int?)null);
+        if (stored is null || stored == nodes) return;
+        throw new DistributedApplicationException(
+            $"The cluster '{cluster}' has {nodes} node(s), but {Folder} has the data of {stored}. "
+            + $"Pass nodes: {stored} to AddDynamo, or choose another data directory.");
+    }
+
+    public void DeleteIfTemporary()
+    {
+        if (_temporary.IsValueCreated && Directory.Exists(_temporary.Value))
+            Directory.Delete(_temporary.Value, recursive: true);
+    }
+}
