@@ -23,7 +23,9 @@ const string Usage = """
       ./build.sh bench [--quick] [--only memory,skeleton,...] [--rounds 5] [...]
           Builds, benchmarks Dynamo and its baselines on this machine, and prints medians and ratios.
           ./build.sh bench --help lists what can be measured.
-
+      ./build.sh platforms [aspire] [windows] [kubernetes]
+          Builds, installs what the given checks need (by default all three), and runs them: the Aspire sample from
+          the packed package, the Windows build under Wine, and the Helm chart. It needs Linux on x64, and root.
       ./build.sh tarball [--to ./artifacts] [--runtime linux-x64]
           Builds, and writes dynamo-VERSION.tar.gz there: node, command, configuration files, systemd unit and docs. A machine that
           runs it needs the ASP.NET Core runtime 10 and no SDK. See INSTALL.md in the archive.
@@ -48,6 +50,8 @@ switch (verb)
         return ChaosVerb.Run(args[1..]);
     case "bench":
         return BenchVerb.Run(args[1..]);
+    case "platforms":
+        return PlatformsVerb.Run(args[1..]);
     case "tarball":
         return TarballVerb.Run(args[1..]);
     default:
