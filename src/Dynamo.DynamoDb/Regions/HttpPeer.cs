@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -11,10 +10,8 @@ namespace Dynamo.DynamoDb;
 /// <summary>The connection to the DynamoDB ports of another region. It is thread-safe.</summary>
 internal sealed class HttpPeer(PeerRegion peer, TimeProvider time) : IDisposable
 {
-    private const int MaxResponseBytes = 256 << 20, ReadSize = 4096;
-
-    // The size of a response varies, so only the time without data is limited.
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(15);
+    /// <summary>The longest time without data. The size of a response varies, so its duration has no limit.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(15);
 
     // A host that is down is given up quickly. The first TLS handshake of a busy node can take several seconds.
     private static readonly TimeSpan TcpTimeout = TimeSpan.FromSeconds(3), TlsTimeout = TimeSpan.FromSeconds(9);
@@ -32,21 +29,6 @@ internal sealed class HttpPeer(PeerRegion peer, TimeProvider time) : IDisposable
     };
 
     private volatile int _preferred = (int)(TableRuntime.NextUInt64() % (ulong)peer.Endpoints.Count);
-
-    /// <summary>Reads a response to its end, however long that takes while data arrives.</summary>
-    public static async Task<ReadOnlyMemory<byte>> ReadBody(Stream body, TimeProvider time)
-    {
-        using var idle = new CancellationTokenSource(IdleTimeout, time);
-        var bytes = new ArrayBufferWriter<byte>();
-        while (await body.ReadAsync(bytes.GetMemory(ReadSize), idle.Token).ConfigureAwait(false) is > 0 and var count)
-        {
-            bytes.Advance(count);
-            if (bytes.WrittenCount > MaxResponseBytes) throw new IOException("The response is too large.");
-            idle.CancelAfter(IdleTimeout);
-        }
-
-        return bytes.WrittenMemory;
-    }
 
     /// <summary>Sends a call to the endpoint that responded last, and to the others while they are down.</summary>
     public async Task<JsonElement> Call(ApiOperation operation, byte[] body)
@@ -121,7 +103,8 @@ internal sealed class HttpPeer(PeerRegion peer, TimeProvider time) : IDisposable
             using var response =
                 await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).ConfigureAwait(false);
             var stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
-            return Read(endpoint, response.StatusCode, (await ReadBody(stream, time).ConfigureAwait(false)).Span);
+            var bytes = await stream.ReadToEnd(IdleTimeout, time, CancellationToken.None).ConfigureAwait(false);
+            return Read(endpoint, response.StatusCode, bytes.Span);
         }
         catch (HttpRequestException error) when (error.InnerException is AuthenticationException tls)
         {

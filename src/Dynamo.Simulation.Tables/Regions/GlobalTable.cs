@@ -82,9 +82,9 @@ internal static class GlobalTable
     public static async Task<string?> Status(this TableCluster region) =>
         (await region.Insist("DescribeTable", Table.Table(), ApiResponse.NotFound)).Body.Text("Table", "TableStatus");
 
-    public static object ReplicaUpdate(string action, TableCluster target) => new
+    public static object ReplicaUpdate(string action, TableCluster target, string table = Name) => new
     {
-        TableName = Name,
+        TableName = table,
         ReplicaUpdates =
             new[] { new Dictionary<string, object> { [action] = new { RegionName = target.Region.Name } } },
     };

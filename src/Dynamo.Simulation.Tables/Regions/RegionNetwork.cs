@@ -1,13 +1,18 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Simulation.Tables;
 
-/// <summary>The network between simulated regions, which delays, drops and repeats calls.</summary>
+/// <summary>The network between simulated regions, which delays, throttles, drops and repeats calls.</summary>
 internal sealed class RegionNetwork
 {
+    private const int PacketBytes = 1460, RequestHeaderBytes = 450, ResponseHeaderBytes = 200;
+
+    private static readonly long IdleTimeout = (long)HttpPeer.IdleTimeout.TotalMicroseconds;
+
     private readonly IReadOnlyList<TableCluster> _regions;
-    private readonly Dictionary<(TableCluster From, TableCluster To), long> _cutUntil = [];
+    private readonly Dictionary<(TableCluster From, TableCluster To), long> _cutUntil = [], _busyUntil = [];
 
     public RegionNetwork(IReadOnlyList<TableCluster> regions, RegionHooks hooks)
     {
@@ -22,6 +27,14 @@ internal sealed class RegionNetwork
 
     /// <summary>The probability of each kind of fault in one call.</summary>
     public double FaultRate { get; set; }
+
+    /// <summary>The bandwidth of each direction of each link, which its transfers share, or 0 for no limit.</summary>
+    public long BitsPerSecond { get; set; }
+
+    public long Calls { get; private set; }
+
+    /// <summary>The size of all requests and responses so far, with their headers.</summary>
+    public long Bytes { get; private set; }
 
     /// <summary>An observer of the calls that create a replica.</summary>
     public Action? OnJoin { get; set; }
@@ -74,12 +87,41 @@ internal sealed class RegionNetwork
         }
     }
 
+    // As in HttpPeer, the timeout applies until the response begins, and then to each gap in it.
     private async Task<ApiResponse> Exchange(PeerCall call)
     {
-        if (!await Travel(call)) return ApiResponse.ConnectionRefused;
+        Calls++;
+        var begun = Request(call);
+        if (await Task.WhenAny(begun, call.From.Delay(IdleTimeout)) != begun) return ApiResponse.ConnectionLost;
+        var response = await begun;
+        if (response.Body.ValueKind == JsonValueKind.Undefined) return response;
+        var bytes = ResponseHeaderBytes + JsonMarshal.GetRawUtf8Value(response.Body).Length;
+        return await Transfer(call.To, call.From, bytes) ? response : ApiResponse.ConnectionLost;
+    }
+
+    private async Task<ApiResponse> Request(PeerCall call)
+    {
+        if (!await Travel(call) || !await Transfer(call.From, call.To, RequestHeaderBytes + call.Body.Length))
+            return ApiResponse.ConnectionRefused;
         if (call.Operation.Name == "Join") OnJoin?.Invoke();
         var response = await call.To.Call(call.Operation, call.Body);
         return await Travel(call) ? response : ApiResponse.ConnectionLost;
+    }
+
+    // Each transfer queues one packet at a time, so concurrent ones take turns.
+    private async Task<bool> Transfer(TableCluster from, TableCluster to, int bytes)
+    {
+        Bytes += bytes;
+        for (; bytes > 0 && BitsPerSecond > 0; bytes -= PacketBytes)
+        {
+            var wait = Math.Max(0, _busyUntil.GetValueOrDefault((from, to)) - from.Now)
+                + (8L * Math.Min(bytes, PacketBytes) * Second / BitsPerSecond);
+            _busyUntil[(from, to)] = from.Now + wait;
+            await from.Delay(Math.Min(wait, IdleTimeout));
+            if (wait > IdleTimeout) return false;
+        }
+
+        return true;
     }
 
     private async Task<bool> Travel(PeerCall call)

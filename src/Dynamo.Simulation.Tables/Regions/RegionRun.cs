@@ -89,12 +89,14 @@ internal sealed class RegionRun
     private string? RunFaults()
     {
         _network.FaultRate = First.Random.Chance(0.5) ? 0.02 : 0.002;
+        if (First.Random.Chance(0.2)) _network.BitsPerSecond = 16_000 << First.Random.Below(4);
         for (var i = 0; i < _environment.Operations / 2; i++) StartWithin(Duration, "a client", _clients.RunOne);
         for (var i = 0; i < _environment.Operations / 5; i++) StartWithin(Duration, "a fault", _operator.Disturb);
         StartWithin(Duration / 4, "the third replica", _operator.AddThirdUnderFaults);
         First.Simulator.Run(Duration);
         var lastPauseEnd = _regions.SelectMany(static region => region.Simulator.Nodes).Max(node => node.PausedUntil);
         _network.FaultRate = 0;
+        _network.BitsPerSecond = 0;
         foreach (var region in _regions) region.ClockOffset = TimeSpan.Zero;
         foreach (var faults in _faults) faults.HealAll();
         return _faults.Select(faults => faults.AwaitRing(lastPauseEnd) ?? faults.AwaitGroups())

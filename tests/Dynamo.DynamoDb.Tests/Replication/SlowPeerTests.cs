@@ -10,15 +10,17 @@ public sealed class SlowPeerTests
     public async Task A_response_may_take_minutes_while_data_arrives()
     {
         using var body = new SlowStream(_time, TimeSpan.FromSeconds(14));
-        Assert.Equal(body.Length, (await HttpPeer.ReadBody(body, _time)).Length);
+        Assert.Equal(body.Length, (await Read(body)).Length);
     }
 
     [Fact]
     public async Task A_response_fails_when_no_data_arrives()
     {
         using var body = new SlowStream(_time, TimeSpan.FromSeconds(16));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => HttpPeer.ReadBody(body, _time));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Read(body));
     }
+
+    private Task<ReadOnlyMemory<byte>> Read(Stream body) => body.ReadToEnd(HttpPeer.IdleTimeout, _time, default);
 
     private sealed class SlowStream(FakeTimeProvider time, TimeSpan perByte) : MemoryStream(new byte[20])
     {
