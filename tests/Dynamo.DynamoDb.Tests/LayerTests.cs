@@ -3,7 +3,7 @@ namespace Dynamo.DynamoDb.Tests;
 public sealed class LayerTests() : LayerTest(
     "Dynamo.DynamoDb",
     ["Objects"],
-    ["Runtime", "Values", "Expressions"],
+    ["Runtime", "Values", "Expressions", "Files"],
     ["Definitions", "Requests"],
     ["Admission", "Store", "Catalog", "History"],
     ["Jobs"],

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Dynamo.Cli.Copy;
 using Dynamo.Cli.Copy.Tables;
 using Dynamo.Cli.TableFiles;
+using Dynamo.DynamoDb;
 using Dynamo.Storage;
 
 namespace Dynamo.Cli.Commands;
@@ -59,7 +60,7 @@ internal static class ImportCommand
             Description = "The files' format: dynamodb-json, plain-json or csv. Default: DynamoDB JSON or CSV.",
             HelpName = "FORMAT",
         };
-        format.AcceptOnlyFromAmong(ImportOptions.DynamoDbJson, ImportOptions.PlainJson, ImportOptions.Csv);
+        format.AcceptOnlyFromAmong(ReadContext.DynamoDbJson, ReadContext.PlainJson, ReadContext.Csv);
         var types = new Option<string[]>("--column-type")
         {
             Description = "The type of a CSV column. Repeatable.",

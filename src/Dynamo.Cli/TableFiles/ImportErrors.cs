@@ -1,5 +1,6 @@
 using Dynamo.Cli.Copy;
-using Dynamo.Core;
+using Dynamo.DynamoDb;
+using static Dynamo.DynamoDb.FileMessages;
 
 namespace Dynamo.Cli.TableFiles;
 
@@ -8,8 +9,6 @@ namespace Dynamo.Cli.TableFiles;
 /// <param name="limit">The number of messages of each kind, so that bad items do not hide an unread file.</param>
 internal sealed class ImportErrors(CopyReport report, int limit)
 {
-    private const int MaxMessageLength = 800, MaxQuoteLength = 60;
-
     private long _items, _files, _notes;
 
     /// <summary>The number of errors, including those that were not printed.</summary>
@@ -18,9 +17,6 @@ internal sealed class ImportErrors(CopyReport report, int limit)
     /// <summary>Returns the error for a source that cannot be imported at all.</summary>
     public static CommandFailure Invalid(string path, string reason) =>
         new(ExitCode.Failure, $"{Line(path)}: {Line(reason)}");
-
-    /// <summary>Quotes a name or a value from a file, without its middle if it is long.</summary>
-    public static string Quote(string text) => $"'{Shorten(text, MaxQuoteLength)}'";
 
     /// <summary>Reports a line that was not imported.</summary>
     public void Reject(ItemLine line, string reason)
@@ -47,10 +43,4 @@ internal sealed class ImportErrors(CopyReport report, int limit)
         var hidden = Math.Max(0, _items - limit) + Math.Max(0, _files - limit) + Math.Max(0, _notes - limit);
         if (hidden > 0) report.Warn($"{CopyReport.Count(hidden, "more message")} not shown. Raise --max-errors.");
     }
-
-    private static string Line(string text) => TerminalText.Escape(Shorten(text, MaxMessageLength));
-
-    // The end of a message has its cause or remedy.
-    private static string Shorten(string text, int length) =>
-        text.Length <= length ? text : $"{text[..(length / 2)]}...{text[^(length / 2)..]}";
 }

@@ -4,6 +4,7 @@ using Dynamo.Cli.Commands;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using static Dynamo.Cli.TableFiles.ImportErrors;
+using static Dynamo.DynamoDb.FileMessages;
 
 namespace Dynamo.Cli.TableFiles;
 
@@ -125,9 +126,9 @@ internal sealed class ImportSources
         try
         {
             file = await TextFile.Open(path, cancel);
-            if (format != ImportOptions.Csv && FileKinds.IsDocument(file.Head, format == ImportOptions.PlainJson))
+            if (format != ReadContext.Csv && FileKinds.IsDocument(file.Head, format == ReadContext.PlainJson))
                 AddDocument(path, file);
-            else if (format is null or ImportOptions.DynamoDbJson && FileKinds.RejectText(file.Head) is { } error)
+            else if (format is null or ReadContext.DynamoDbJson && FileKinds.RejectText(file.Head) is { } error)
                 throw new InvalidDataException(error);
             else _others.Add(new ImportSource(null, [new ItemFile(path) { Opened = file.IsPipe ? file : null }]));
         }

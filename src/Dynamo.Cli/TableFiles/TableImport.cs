@@ -27,7 +27,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         foreach (var remark in source.Remarks) errors.Note(TableSelection.Subject(name), remark);
         var tally = new CopyTally(TableSelection.BucketOf(name));
         run.Report.Begin(tally);
-        var context = new ReadContext(table, options, errors.Note);
+        var context = new ReadContext(table.Keys, table.Attributes, options.Format, options.ColumnTypes, errors.Note);
         using var history = new ChangeHistory();
         if (source.HasOldImages) await history.ReadImages(files, cancel);
         var importer = new ItemImporter(run, errors, table, tally, options.Existing, history)
@@ -36,7 +36,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         };
         await using (importer)
         {
-            foreach (var file in files) await Import(file, context, history, importer, tally, cancel);
+            foreach (var file in files) await Import(file, table, context, history, importer, tally, cancel);
             await importer.Flush(cancel);
         }
 
@@ -88,8 +88,8 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
     }
 
     private async Task Import(
-        ItemFile file, ReadContext context, ChangeHistory history, ItemImporter importer, CopyTally tally,
-        CancellationToken cancel)
+        ItemFile file, TableDefinition table, ReadContext context, ChangeHistory history, ItemImporter importer,
+        CopyTally tally, CancellationToken cancel)
     {
         var (before, hasChanges) = (tally.Keys, false);
         await file.Read(context, Import, cancel);
@@ -101,7 +101,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
         ValueTask Import(ItemLine line)
         {
             tally.Listed(1);
-            if (KeyOf(line, context.Table, out var error) is not { } key)
+            if (KeyOf(line, table, out var error) is not { } key)
             {
                 tally.Count(KeyResult.Failed);
                 errors.Reject(line, error);
@@ -113,7 +113,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
             hasChanges |= line.ChangedAt is not null;
             if (history.IsLatest(key, line.ChangedAt))
             {
-                if (CheckIndexKeys(line, context.Table)) return importer.Add(line, key, cancel);
+                if (CheckIndexKeys(line, table)) return importer.Add(line, key, cancel);
                 tally.Count(KeyResult.Failed);
             }
             else tally.Count(KeyResult.Superseded);
@@ -131,7 +131,7 @@ internal sealed class TableImport(TableRun run, ImportErrors errors, ImportOptio
             if (!line.IsDelete) IndexTerms.Validate(table, line.Item!);
             return true;
         }
-        catch (ApiException invalid) when (line.File.Format == ImportOptions.DynamoDbJson)
+        catch (ApiException invalid) when (line.File.Format == ReadContext.DynamoDbJson)
         {
             _unindexedItems++;
             _firstUnindexed ??= $"{line.File.Path}:{line.Line}: {invalid.Message}";

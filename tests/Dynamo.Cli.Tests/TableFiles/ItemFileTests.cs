@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using System.Text;
-using Dynamo.Cli.TableFiles;
+using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Tests.TableFiles;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Dynamo.Cli.Copy.Tables;
-using Dynamo.Cli.TableFiles;
 using Dynamo.DynamoDb;
 
 namespace Dynamo.Cli.Tests.TableFiles;
@@ -166,7 +165,7 @@ public sealed class ItemFormatTests : IDisposable
     {
         Dictionary<string, string> types = typeOfV is null ? [] : new() { ["v"] = typeOfV };
         var table = new TableDefinition("orders", Guid.NewGuid().ToString(), new KeyAttribute("id", _keyType), null);
-        return new ReadContext(table, new(ExistingItems.Reported, format, types), (_, note) => _notes.Add(note));
+        return new ReadContext(table.Keys, table.Attributes, format, types, (_, note) => _notes.Add(note));
     }
 
     private async Task<List<string>> Read(

@@ -9,7 +9,7 @@ namespace Dynamo.Cli.Copy.Tables;
 internal static class SdkItems
 {
     /// <summary>The options for parsing an item. Each of its 32 levels of nesting takes two levels of JSON.</summary>
-    public static readonly JsonDocumentOptions ParseOptions = new() { MaxDepth = 256 };
+    public static readonly JsonDocumentOptions ParseOptions = DynamoDb.JsonSlice.ParseOptions;
 
     /// <summary>Returns an item or a key as JSON.</summary>
     public static string ToJson(IEnumerable<KeyValuePair<string, AttributeValue>> attributes)

@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>An open text file as UTF-8, decoded by its contents rather than its name. It may be a pipe.</summary>
 /// <param name="Text">The whole text.</param>
@@ -19,7 +19,8 @@ internal sealed record TextFile(Stream Text, byte[] Head, bool IsPipe)
     {
         var file = File.OpenRead(path);
         var isPipe = !file.CanSeek;
-        var (head, text) = await Peek(await Decode(file, cancel), BufferBytes, cancel);
+        var decoded = await Decode(file, cancel).ConfigureAwait(false);
+        var (head, text) = await Peek(decoded, BufferBytes, cancel).ConfigureAwait(false);
         return new TextFile(text, head, isPipe);
     }
 
@@ -30,12 +31,13 @@ internal sealed record TextFile(Stream Text, byte[] Head, bool IsPipe)
 
     private static async Task<Stream> Decode(Stream file, CancellationToken cancel)
     {
-        var (head, stream) = await Peek(file, SignatureBytes, cancel);
+        var (head, stream) = await Peek(file, SignatureBytes, cancel).ConfigureAwait(false);
         if (head is [0x1F, 0x8B, ..])
-            (head, stream) = await Peek(new GZipStream(stream, CompressionMode.Decompress), SignatureBytes, cancel);
+            (head, stream) = await Peek(new GZipStream(stream, CompressionMode.Decompress), SignatureBytes, cancel)
+                .ConfigureAwait(false);
         if (FileKinds.RejectBinary(head) is { } error)
         {
-            await stream.DisposeAsync();
+            await stream.DisposeAsync().ConfigureAwait(false);
             throw new InvalidDataException(error);
         }
 
@@ -59,14 +61,14 @@ internal sealed record TextFile(Stream Text, byte[] Head, bool IsPipe)
         var reader = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes));
         try
         {
-            var buffer = (await reader.ReadAtLeastAsync(bytes, cancel)).Buffer;
+            var buffer = (await reader.ReadAtLeastAsync(bytes, cancel).ConfigureAwait(false)).Buffer;
             var head = buffer.Slice(0, Math.Min(bytes, buffer.Length)).ToArray();
             reader.AdvanceTo(buffer.Start);
             return (head, reader.AsStream());
         }
         catch
         {
-            await reader.CompleteAsync();
+            await reader.CompleteAsync().ConfigureAwait(false);
             throw;
         }
     }

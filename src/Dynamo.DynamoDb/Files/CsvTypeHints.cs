@@ -1,6 +1,4 @@
-using Dynamo.Core;
-
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Finds the columns that have no type, but whose cells look like numbers, Booleans, nulls or JSON.</summary>
 internal sealed class CsvTypeHints
@@ -42,7 +40,7 @@ internal sealed class CsvTypeHints
         if (mixed.Count > 0)
         {
             yield return "These columns are read as strings, although some of their cells look like numbers, "
-                + $"Booleans, nulls or JSON: {string.Join(", ", mixed.Select(ImportErrors.Quote))}.";
+                + $"Booleans, nulls or JSON: {string.Join(", ", mixed.Select(FileMessages.Quote))}.";
         }
     }
 }

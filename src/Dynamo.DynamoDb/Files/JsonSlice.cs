@@ -1,8 +1,6 @@
 using System.Text.Json;
-using Dynamo.Cli.Copy.Tables;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>The text of a JSON value, which is navigated without a parsed document of many times its size.</summary>
 /// <remarks>Syntax errors throw <see cref="JsonException"/>, and wrong types <see cref="ApiException"/>.</remarks>
@@ -13,10 +11,12 @@ internal readonly record struct JsonSlice(ReadOnlyMemory<byte> Utf8)
     private const int TypedValueTokens = 4, MaxWeight = 10 * Item.MaxSize;
     private const int MaxNumberLength = 200;
 
+    public static readonly JsonDocumentOptions ParseOptions = new() { MaxDepth = 256 };
+
     private static readonly JsonReaderOptions Options = new()
     {
         AllowMultipleValues = true,
-        MaxDepth = SdkItems.ParseOptions.MaxDepth,
+        MaxDepth = ParseOptions.MaxDepth,
     };
 
     public bool IsArray => Utf8.Span[0] == '[';
@@ -42,7 +42,7 @@ internal readonly record struct JsonSlice(ReadOnlyMemory<byte> Utf8)
             if (weight > MaxWeight) throw ApiException.Validation(Item.TooLargeMessage);
         }
 
-        return JsonDocument.Parse(utf8, SdkItems.ParseOptions);
+        return JsonDocument.Parse(utf8, ParseOptions);
     }
 
     /// <summary>Returns an object's members that are not null.</summary>

@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Unicode;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Reads JSON objects as items, changes of an incremental export, or write requests.</summary>
 /// <param name="file">The file.</param>
@@ -102,7 +101,7 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
             }
             catch (ApiException invalid)
             {
-                var name = ImportErrors.Quote(attribute.Name);
+                var name = FileMessages.Quote(attribute.Name);
                 if (reader.IsExhausted) return invalid.Message;
                 if (JsonDialects.HasType(attribute.Value)) return $"The attribute {name} is invalid: {invalid.Message}";
                 return $$"""The attribute {{name}} has no type, as in DynamoDB JSON's {"S":"a"}.""" + Advice(json);
@@ -114,9 +113,9 @@ internal sealed class JsonItemReader(ItemFile file, string? partitionKey, bool i
 
     private string Advice(JsonElement untyped) => KeyIn(untyped)?.ValueKind switch
     {
-        JsonValueKind.String or JsonValueKind.Number => $" For plain JSON, use --format {ImportOptions.PlainJson}.",
+        JsonValueKind.String or JsonValueKind.Number => $" For plain JSON, use --format {ReadContext.PlainJson}.",
         null when partitionKey is not null =>
-            $" The object also lacks the key {ImportErrors.Quote(partitionKey)}, so it is not an item of this table.",
+            $" The object also lacks the key {FileMessages.Quote(partitionKey)}, so it is not an item of this table.",
         _ => "",
     };
 

@@ -1,8 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>A file that names its tables: a NoSQL Workbench model, or write requests for the AWS CLI.</summary>
 /// <remarks>
@@ -95,7 +94,7 @@ internal sealed class TableDocument
     private static JsonSlice Required(JsonSlice json, string name) =>
         json.Member(name) ?? throw ApiException.Validation($"{name} is missing.");
 
-    private static string NameOf(string table) => RequestReader.TableOfArn(table) ?? table;
+    private static string NameOf(string table) => table.Split(":table/") is [_, var inArn] ? inArn : table;
 
     private static Part OfModel(JsonSlice table)
     {

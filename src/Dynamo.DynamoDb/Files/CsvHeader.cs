@@ -1,8 +1,8 @@
 using System.Text;
 using CsvHelper;
-using static Dynamo.Cli.TableFiles.ImportErrors;
+using static Dynamo.DynamoDb.FileMessages;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>A column's attribute, which is empty if it has no name, and its type, which is null by default.</summary>
 internal sealed record CsvColumn(string Name, string? Type);
@@ -20,7 +20,7 @@ internal sealed record CsvHeader(long Line, char Separator, bool IsPadded, strin
     /// <exception cref="InvalidDataException">There is none.</exception>
     public static CsvHeader Find(byte[] head, ReadContext context)
     {
-        var keys = context.Table.Keys.Select(static key => key.Name).ToList();
+        var keys = context.Keys.Select(static key => key.Name).ToList();
         var rows = ",;\t|".SelectMany(separator => FirstRows(head, separator))
             .OrderBy(static row => row.Line).ThenByDescending(static row => row.Cells.Length).ToList();
         return rows.Find(row => !keys.Except(row.Cells.Select(cell => Split(cell, context).Name)).Any())
@@ -43,14 +43,14 @@ internal sealed record CsvHeader(long Line, char Separator, bool IsPadded, strin
     public static CsvColumn[] Columns(string[] cells, ReadContext context)
     {
         var (columns, names) = (new List<CsvColumn>(), new HashSet<string>());
-        var declared = context.Table.Attributes.ToDictionary(static key => key.Name, static key => $"{key.Type}");
+        var declared = context.Attributes.ToDictionary(static key => key.Name, static key => $"{key.Type}");
         foreach (var (name, inHeader) in cells.Select(cell => Split(cell, context)))
         {
             if (name.Length > 0 && !names.Add(name))
                 throw new InvalidDataException($"The header has the column {Quote(name)} twice.");
             if (Encoding.UTF8.GetByteCount(name) > ushort.MaxValue)
                 throw new InvalidDataException($"The name of the column {Quote(name)} is too long.");
-            var given = context.Options.ColumnTypes.GetValueOrDefault(name) ?? inHeader;
+            var given = context.ColumnTypes.GetValueOrDefault(name) ?? inHeader;
             var type = declared.GetValueOrDefault(name) ?? given;
             if (given is not null && given != type)
                 throw new InvalidDataException($"The key {Quote(name)} has the type {type} in the table, not {given}.");
@@ -87,7 +87,7 @@ internal sealed record CsvHeader(long Line, char Separator, bool IsPadded, strin
         var name = cell.Trim().TrimStart('\uFEFF');
         var start = name.LastIndexOf(" (", StringComparison.Ordinal);
         return start > 0 && name[^1] == ')' && name[(start + 2)..^1] is var type && CsvCells.Types.Contains(type)
-            && !context.Options.ColumnTypes.ContainsKey(name) && !context.Table.Attributes.Any(key => key.Name == name)
+            && !context.ColumnTypes.ContainsKey(name) && !context.Attributes.Any(key => key.Name == name)
                 ? new CsvColumn(name[..start], type)
                 : new CsvColumn(name, null);
     }

@@ -1,9 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Dynamo.Core;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>An item of a file, or the error in its place.</summary>
 internal sealed record ItemLine(ItemFile File, long Line, Item? Item, string Error = "")
@@ -61,25 +59,26 @@ internal sealed partial class ItemFile(string path)
         var last = 0L;
         try
         {
-            var file = Opened ?? await TextFile.Open(path, cancel);
-            await using var text = file.Text;
-            Format = context is null || ExpectedItems is not null ? ImportOptions.DynamoDbJson
-                : context.Options.Format ?? DetectFormat(file.Head);
-            var isPlain = Format == ImportOptions.PlainJson;
-            var json = new JsonItemReader(this, context?.Table.PartitionKey.Name, isPlain);
+            var file = Opened ?? await TextFile.Open(path, cancel).ConfigureAwait(false);
+            using var text = file.Text;
+            Format = context is null || ExpectedItems is not null ? ReadContext.DynamoDbJson
+                : context.Format ?? DetectFormat(file.Head);
+            var isPlain = Format == ReadContext.PlainJson;
+            var json = new JsonItemReader(this, context?.Keys[0].Name, isPlain);
             var lines = Table is not null ? TableDocument.Read(text).Items(Table, json, context)
-                : Format == ImportOptions.Csv ? new CsvItemReader(this, context!).Read(file)
+                : Format == ReadContext.Csv ? new CsvItemReader(this, context!).Read(file)
                 : (splitter = new JsonSplitter(text, splitsScans: !isPlain)).Parts().SelectMany(json.Read);
             foreach (var line in lines)
             {
                 last = line.Line;
-                await handle(line.Item?.Size > Item.MaxSize ? Failed(last, Item.TooLargeMessage) : line);
+                await handle(line.Item?.Size > Item.MaxSize ? Failed(last, Item.TooLargeMessage) : line)
+                    .ConfigureAwait(false);
             }
         }
         catch (Exception error) when (TextFile.Explain(error) is { } reason)
         {
             var failed = Failed(splitter?.Line ?? last + 1, $"{reason} The rest of the file was not read.");
-            await handle(failed with { EndsFile = true });
+            await handle(failed with { EndsFile = true }).ConfigureAwait(false);
         }
     }
 
@@ -88,7 +87,7 @@ internal sealed partial class ItemFile(string path)
 
     // JSON lines may start with a bad line, and a CSV cell may have JSON on its lines, but with doubled quotes.
     private static string DetectFormat(byte[] head) =>
-        NotCsv().IsMatch(Encoding.UTF8.GetString(head)) ? ImportOptions.DynamoDbJson : ImportOptions.Csv;
+        NotCsv().IsMatch(Encoding.UTF8.GetString(head)) ? ReadContext.DynamoDbJson : ReadContext.Csv;
 
     [GeneratedRegex("""\A[\s\uFEFF]*(\z|\{|\[\s*[{\[\]"]|\$ion)|[\r\n]\{\s*"[^"\r\n]+"\s*:|\x03\{""")]
     private static partial Regex NotCsv();

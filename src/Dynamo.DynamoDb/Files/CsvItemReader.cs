@@ -1,11 +1,9 @@
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using CsvHelper;
-using Dynamo.Cli.Copy;
-using Dynamo.DynamoDb;
-using static Dynamo.Cli.TableFiles.ImportErrors;
+using static Dynamo.DynamoDb.FileMessages;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Reads the rows of a CSV file as items. As in DynamoDB's import, an empty cell is no attribute.</summary>
 internal sealed partial class CsvItemReader(ItemFile file, ReadContext context)
@@ -62,10 +60,10 @@ internal sealed partial class CsvItemReader(ItemFile file, ReadContext context)
         while (Advance(reader) && reader.LineNumber < header.Line) titles++;
         if (Check(reader) is { } error) throw new InvalidDataException(error);
         if (reader.LineNumber != header.Line) throw new InvalidDataException("A quote above the header is not closed.");
-        if (titles > 0) context.Note(file.Path, $"Skipped {CopyReport.Count(titles, "row")} above the header.");
+        if (titles > 0) context.Note(file.Path, $"Skipped {Count(titles, "row")} above the header.");
         if (header.IsPadded) context.Note(file.Path, "The header is padded, so spaces around cells are removed.");
         var columns = CsvHeader.Columns(CsvHeader.CellsOf(reader), context);
-        foreach (var unused in context.Options.ColumnTypes.Keys.Except(columns.Select(static column => column.Name)))
+        foreach (var unused in context.ColumnTypes.Keys.Except(columns.Select(static column => column.Name)))
             context.Note(file.Path, $"--column-type names {Quote(unused)}, but the file has no such column.");
         return columns;
     }
@@ -102,7 +100,7 @@ internal sealed partial class CsvItemReader(ItemFile file, ReadContext context)
             || cells.Skip(columns.Length).Any(static cell => cell.Length > 0))
         {
             return file.Failed(
-                line, $"The row has {CopyReport.Count(cells.Length, "cell")}, but the header has {columns.Length}.");
+                line, $"The row has {Count(cells.Length, "cell")}, but the header has {columns.Length}.");
         }
 
         var attributes = new List<KeyValuePair<string, AttributeValue>>(columns.Length);
@@ -121,7 +119,7 @@ internal sealed partial class CsvItemReader(ItemFile file, ReadContext context)
                     line, $"{Quote(cell)} in the column {Quote(name)} is not of the type {type}: {invalid.Message}");
             }
 
-            if (name == context.Table.PartitionKey.Name && cell is "Total" or "TOTAL" or "Grand Total" or "Sum")
+            if (name == context.Keys[0].Name && cell is "Total" or "TOTAL" or "Grand Total" or "Sum")
                 WarnOnce(name, line, "This row looks like a spreadsheet's total, but is read as an item.");
             if (type is null) context.Hints.Add(name, cell);
             if (Abbreviated().IsMatch(cell))

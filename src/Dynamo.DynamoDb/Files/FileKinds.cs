@@ -1,9 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Dynamo.Cli.Copy.Tables;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Recognizes files that are not a sequence of items, by their first bytes.</summary>
 internal static partial class FileKinds
@@ -60,7 +59,7 @@ internal static partial class FileKinds
     private static Dictionary<string, JsonTokenType> FirstMembers(ReadOnlySpan<byte> head)
     {
         var members = new Dictionary<string, JsonTokenType>();
-        var state = new JsonReaderState(new JsonReaderOptions { MaxDepth = SdkItems.ParseOptions.MaxDepth });
+        var state = new JsonReaderState(new JsonReaderOptions { MaxDepth = JsonSlice.ParseOptions.MaxDepth });
         var reader = new Utf8JsonReader(head.TrimStart("\uFEFF"u8), isFinalBlock: false, state);
         try
         {

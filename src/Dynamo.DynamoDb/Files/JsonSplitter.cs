@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>A part of a file that should be a JSON object.</summary>
 /// <param name="Line">The line on which it starts, from 1.</param>

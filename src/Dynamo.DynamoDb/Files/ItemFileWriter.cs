@@ -3,10 +3,9 @@ using System.IO.Compression;
 using System.IO.Hashing;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Dynamo.DynamoDb;
 using Dynamo.Platform;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Writes a file of DynamoDB JSON lines, and verifies it.</summary>
 internal sealed class ItemFileWriter : IDisposable
@@ -51,13 +50,13 @@ internal sealed class ItemFileWriter : IDisposable
     }
 
     /// <summary>Syncs and closes the file, and checks that an import reads the same items from it.</summary>
-    /// <exception cref="CommandFailure">The file has other items.</exception>
+    /// <exception cref="IOException">The file has other items.</exception>
     public async Task Finish(CancellationToken cancel)
     {
         Flush();
-        if (_text != _file) await _text.DisposeAsync();
+        if (_text != _file) await _text.DisposeAsync().ConfigureAwait(false);
         DiskSync.File(_file);
-        await _file.DisposeAsync();
+        await _file.DisposeAsync().ConfigureAwait(false);
 
         var (digest, lines) = (new XxHash128(), 0L);
         await new ItemFile(_path).Read(
@@ -67,7 +66,7 @@ internal sealed class ItemFileWriter : IDisposable
                 digest.Append((line.Item ?? throw Damaged(line.Place, line.Error)).Bytes.Span);
                 return default;
             },
-            cancel);
+            cancel).ConfigureAwait(false);
         if (lines != Items || digest.GetCurrentHashAsUInt128() != _digest.GetCurrentHashAsUInt128())
             throw Damaged(_path, "It has other items than were written.");
     }
@@ -78,8 +77,8 @@ internal sealed class ItemFileWriter : IDisposable
         using (_file) _text.Dispose();
     }
 
-    private static CommandFailure Damaged(string place, string reason) =>
-        new(ExitCode.Failure, $"{place}: The export cannot be read back. {reason}");
+    private static IOException Damaged(string place, string reason) =>
+        new($"{place}: The export cannot be read back. {reason}");
 
     private void Flush()
     {

@@ -1,9 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Converts CSV cells, as the AWS console writes them, to attribute values.</summary>
 internal static partial class CsvCells

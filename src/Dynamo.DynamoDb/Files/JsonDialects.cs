@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
-using Dynamo.DynamoDb;
 
-namespace Dynamo.Cli.TableFiles;
+namespace Dynamo.DynamoDb;
 
 /// <summary>Rewrites plain JSON and other tools' JSON as DynamoDB JSON, so that one reader validates all.</summary>
 internal static class JsonDialects
