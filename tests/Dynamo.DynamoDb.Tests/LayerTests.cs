@@ -9,4 +9,5 @@ public sealed class LayerTests() : LayerTest(
     ["Jobs"],
     ["Calls", "Items", "Indexes", "Queries", "Security"],
     ["Backups", "Offsite", "PartiQL", "Regions", "Replication", "Streams", "Sweep", "Tables"],
+    ["Transfers"],
     ["Protocol"]);

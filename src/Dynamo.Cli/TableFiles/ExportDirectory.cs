@@ -1,9 +1,9 @@
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using static Dynamo.Cli.TableFiles.ImportErrors;
+using static Dynamo.DynamoDb.ExportManifest;
 
 namespace Dynamo.Cli.TableFiles;
 
@@ -23,11 +23,8 @@ namespace Dynamo.Cli.TableFiles;
 /// <param name="Definition">The table's definition; null if the export lacks it.</param>
 internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? TableName, TableDefinition? Definition)
 {
-    public const string SummaryName = "manifest-summary.json", FilesName = "manifest-files.json";
-    public const string DefinitionName = "dynamo-table.json", DataName = "data", JsonFormat = "DYNAMODB_JSON";
-
     /// <summary>The files that mark a directory as an export, which may be unfinished.</summary>
-    public static readonly string[] Markers = [SummaryName, FilesName, "_started", ExportWriter.MarkerName];
+    public static readonly string[] Markers = [SummaryName, FilesName, StartedName, ExportWriter.MarkerName];
 
     private static readonly JsonSerializerOptions Strict = new(JsonSerializerDefaults.Web)
     {
@@ -66,8 +63,8 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
         }
 
         var summary = ReadManifest<Summary>(path) is [var only] ? only : throw Invalid(path, "It must be one object.");
-        var isIncremental = summary.ExportType == "INCREMENTAL_EXPORT";
-        if (!isIncremental && summary.ExportType is not (null or "FULL_EXPORT"))
+        var isIncremental = summary.ExportType == Incremental;
+        if (!isIncremental && summary.ExportType is not (null or Full))
             throw Invalid(path, "Its exportType must be FULL_EXPORT or INCREMENTAL_EXPORT.");
         if (isIncremental && !(summary.ExportFromTime < summary.ExportToTime))
             throw Invalid(path, "An incremental export needs an exportFromTime and a later exportToTime.");
@@ -97,12 +94,6 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
             HasOldImages = summary.OutputView == "NEW_AND_OLD_IMAGES",
         };
     }
-
-    /// <summary>Returns the Base64 MD5 of a stream.</summary>
-    public static string ChecksumOf(Stream stream) =>
-#pragma warning disable CA5351 // The format prescribes MD5, which only detects damaged files.
-        Convert.ToBase64String(MD5.HashData(stream));
-#pragma warning restore CA5351
 
     /// <summary>Returns the error for a data file that is missing or damaged, otherwise null.</summary>
     public static string? Check(ItemFile file)

@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Text;
-using System.Text.Json.Nodes;
 using Dynamo.DynamoDb;
 using Dynamo.Platform;
 
@@ -43,81 +40,47 @@ internal static class ExportWriter
     private static async Task WriteDirectory(
         string directory, TableDefinition table, IAsyncEnumerable<Item> items, CancellationToken cancel)
     {
-        var (marker, started) = (Path.Combine(PrivateFiles.CreateDirectory(directory), MarkerName), DateTime.UtcNow);
+        var marker = Path.Combine(PrivateFiles.CreateDirectory(directory), MarkerName);
+        var started = DateTimeOffset.UtcNow;
         if (!File.Exists(marker) && Directory.EnumerateFileSystemEntries(directory).Any())
             throw new CommandFailure(ExitCode.Failure, $"{directory} is not empty. Name another directory.");
         await using (PrivateFiles.Open(marker, FileMode.OpenOrCreate))
         {
-            File.Delete(Path.Combine(directory, ExportDirectory.SummaryName));
-            var data = PrivateFiles.CreateDirectory(Path.Combine(directory, ExportDirectory.DataName));
+            File.Delete(Path.Combine(directory, ExportManifest.SummaryName));
+            var data = PrivateFiles.CreateDirectory(Path.Combine(directory, ExportManifest.DataName));
             foreach (var earlier in Directory.GetFiles(data, "part-*.json.gz")) File.Delete(earlier);
-            var (files, count, bytes) = await WriteData(directory, items, cancel);
+            var files = await WriteData(directory, items, cancel);
             DiskSync.Directory(data);
 
             PrivateFiles.WriteAllBytes(
-                Path.Combine(directory, ExportDirectory.DefinitionName),
+                Path.Combine(directory, ExportManifest.DefinitionName),
                 TableCodec.Encode(table with { Replicas = null }).Body.ToArray());
-            WriteManifest(directory, ExportDirectory.FilesName, files);
-            WriteManifest(directory, ExportDirectory.SummaryName, [Summary(table, started, count, bytes)]);
+            var id = $"{started.ToUnixTimeMilliseconds():D14}-00000000";
+            var summary = ExportManifest.Summary(table.Arn, table.Id, id, started, DateTimeOffset.UtcNow, files);
+            foreach (var (name, text) in ExportManifest.Of(summary, files))
+                PrivateFiles.WriteAllBytes(Path.Combine(directory, name), text);
         }
 
         File.Delete(marker);
         DiskSync.Directory(directory);
     }
 
-    private static async Task<(List<JsonObject> Files, long Items, long Bytes)> WriteData(
+    private static async Task<List<ExportedFile>> WriteData(
         string directory, IAsyncEnumerable<Item> items, CancellationToken cancel)
     {
-        var (files, count, bytes) = (new List<JsonObject>(), 0L, 0L);
+        var files = new List<ExportedFile>();
         await using var next = items.GetAsyncEnumerator(cancel);
         for (var hasItem = await next.MoveNextAsync(); hasItem;)
         {
-            var key = $"{ExportDirectory.DataName}/part-{files.Count + 1:D5}.json.gz";
+            var key = $"{ExportManifest.DataName}/part-{files.Count + 1:D5}.json.gz";
             using var file = new ItemFileWriter(Path.Combine(directory, key), isCompressed: true);
             for (; hasItem && file.Bytes < DataFileBytes; hasItem = await next.MoveNextAsync())
                 file.Write(next.Current);
             await file.Finish(cancel);
             await using var written = File.OpenRead(Path.Combine(directory, key));
-            var checksum = ExportDirectory.ChecksumOf(written);
-            files.Add(new JsonObject
-            {
-                ["itemCount"] = file.Items,
-                ["md5Checksum"] = checksum,
-                ["etag"] = Convert.ToHexStringLower(Convert.FromBase64String(checksum)),
-                ["dataFileS3Key"] = key,
-            });
-            count += file.Items;
-            bytes += file.Bytes;
+            files.Add(new ExportedFile(key, file.Items, file.Bytes, ExportManifest.ChecksumOf(written)));
         }
 
-        return (files, count, bytes);
-    }
-
-    private static JsonObject Summary(TableDefinition table, DateTime started, long items, long bytes) => new()
-    {
-        ["version"] = "2020-06-30",
-        ["exportArn"] = $"{table.Arn}/export/{new DateTimeOffset(started).ToUnixTimeMilliseconds():D14}-00000000",
-        ["startTime"] = Format(started),
-        ["endTime"] = Format(DateTime.UtcNow),
-        ["tableArn"] = table.Arn,
-        ["tableId"] = table.Id,
-        ["exportTime"] = Format(started),
-        ["manifestFilesS3Key"] = ExportDirectory.FilesName,
-        ["billedSizeBytes"] = bytes,
-        ["itemCount"] = items,
-        ["outputFormat"] = ExportDirectory.JsonFormat,
-        ["exportType"] = "FULL_EXPORT",
-    };
-
-    private static string Format(DateTime time) =>
-        time.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
-
-    private static void WriteManifest(string directory, string name, List<JsonObject> lines)
-    {
-        var path = Path.Combine(directory, name);
-        var text = Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => $"{line.ToJsonString()}\n")));
-        PrivateFiles.WriteAllText(
-            Path.ChangeExtension(path, ".md5"), ExportDirectory.ChecksumOf(new MemoryStream(text)));
-        PrivateFiles.WriteAllBytes(path, text);
+        return files;
     }
 }

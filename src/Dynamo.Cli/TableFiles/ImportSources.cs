@@ -54,7 +54,7 @@ internal sealed class ImportSources
         foreach (var path in paths)
         {
             if (Directory.Exists(path)) sources.AddAll(path);
-            else if (Path.GetFileName(path) is ExportDirectory.SummaryName or ExportDirectory.FilesName)
+            else if (Path.GetFileName(path) is ExportManifest.SummaryName or ExportManifest.FilesName)
                 sources.AddAll(Path.GetDirectoryName(Path.GetFullPath(path))!);
             else await sources.AddFile(path, options.Format, cancel);
         }
@@ -66,7 +66,7 @@ internal sealed class ImportSources
 
     private static ImportSource OpenDump(string directory)
     {
-        var (path, data) = (Path.Combine(directory, DumpSchema), Path.Combine(directory, ExportDirectory.DataName));
+        var (path, data) = (Path.Combine(directory, DumpSchema), Path.Combine(directory, ExportManifest.DataName));
         if (ExportDirectory.ReadManifest<Dump>(path) is not [var dump]) throw Invalid(path, "It must be one object.");
         var schema = ExportDirectory.ReadManifest<JsonElement>(path)[0];
 
@@ -116,7 +116,7 @@ internal sealed class ImportSources
             throw Invalid(directory, "It contains several exports. Name the directory of one.");
         _others.AddRange(dumps.Count > 0 ? dumps : throw Invalid(
             directory,
-            $"It contains no {ExportDirectory.SummaryName}, {DumpSchema} or {PipelineManifest}. "
+            $"It contains no {ExportManifest.SummaryName}, {DumpSchema} or {PipelineManifest}. "
             + "Download the whole export, or name the data files themselves."));
     }
 
@@ -125,7 +125,7 @@ internal sealed class ImportSources
         TextFile? file = null;
         try
         {
-            file = await TextFile.Open(path, cancel);
+            file = await TextFile.Open(File.OpenRead(path), cancel);
             if (format != ReadContext.Csv && FileKinds.IsDocument(file.Head, format == ReadContext.PlainJson))
                 AddDocument(path, file);
             else if (format is null or ReadContext.DynamoDbJson && FileKinds.RejectText(file.Head) is { } error)

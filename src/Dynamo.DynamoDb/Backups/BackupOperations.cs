@@ -29,7 +29,8 @@ internal static class BackupOperations
         var type = request.Enum("BackupType", "USER", "SYSTEM", "AWS_BACKUP", "ALL") ?? "USER";
         request.ThrowIfInvalid();
         var backups = (await call.Catalog.ListArchive(name).ConfigureAwait(false))
-            .Where(backup => backup.IsBackup && request.Authorization?.Allows(backup.Name) != false
+            .Where(backup => backup is { IsBackup: true, Transfer: null }
+                && request.Authorization?.Allows(backup.Name) != false
                 && (type == "ALL" || type == BackupDescription.TypeOf(backup))
                 && !(backup.Archived!.CreatedAt < from || backup.Archived.CreatedAt >= until)
                 && string.CompareOrdinal(backup.BackupArn, after) > 0)
@@ -73,7 +74,9 @@ internal static class BackupOperations
     }
 
     public static async Task<TableDefinition> Find(ApiCall call, Key key) =>
-        await call.Catalog.Read(key).ConfigureAwait(false) is { IsBackup: true } backup ? backup : throw NotFound();
+        await call.Catalog.Read(key).ConfigureAwait(false) is { IsBackup: true, Transfer: null } backup
+            ? backup
+            : throw NotFound();
 
     /// <summary>
     /// Returns a table that serves requests, or throws the error that the backup operations have for others.

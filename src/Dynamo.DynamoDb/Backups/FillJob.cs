@@ -8,5 +8,6 @@ internal sealed class FillJob(DynamoDbService service) : Job("A backup or restor
         where table.Filling is { IsOffsite: false }
         let step = JobStep.Of(
             TaskKinds.OfCopy(table), table.Id, table.Name, () => TableCopy.Run(service, table, poll.Cancel))
+        where table.Transfer is not { Fills: true }
         select step with { Key = table.Filling!.Id };
 }

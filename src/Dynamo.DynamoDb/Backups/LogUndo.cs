@@ -57,6 +57,14 @@ internal sealed class LogUndo(
         await Undo(cuts, cursor, closure, write, advance).ConfigureAwait(false);
     }
 
+    /// <summary>Returns the test of whether <see cref="Run"/> undoes an entry in a shard's numbered page.</summary>
+    public async Task<Func<int, long, LogPage, LogEntry, bool>> Select(long[] cuts)
+    {
+        var ends = await Drain().ConfigureAwait(false);
+        var cut = await Close(cuts, [.. ends.Select(static end => end.Page)]).ConfigureAwait(false);
+        return (shard, number, page, entry) => IsLate(shard, number, page, entry) || cut.IsUndone(shard, number, entry);
+    }
+
     private async Task<RestoreCut> Close(long[] cuts, long[] ends)
     {
         var shards = Enumerable.Range(0, ends.Length).ToArray();
@@ -122,7 +130,7 @@ internal sealed class LogUndo(
         return cursor;
     }
 
-    private async IAsyncEnumerable<(long Number, LogPage Page)> Read(int shard, long number, long end)
+    public async IAsyncEnumerable<(long Number, LogPage Page)> Read(int shard, long number, long end)
     {
         while (number < end)
         {

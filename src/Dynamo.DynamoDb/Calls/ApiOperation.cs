@@ -40,8 +40,6 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
         if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
         if (Mentions("GlobalTable")) return "global tables of version 2017.11.29; use UpdateTable with ReplicaUpdates";
         if (Mentions("AutoScaling")) return "auto scaling";
-        if (Mentions("Export") || Mentions("Import"))
-            return "exports and imports through S3; use 'dynamo export' and 'dynamo import'";
         if (Mentions("Endpoints")) return "endpoint discovery; configure the endpoint in the client";
         return null;
     }

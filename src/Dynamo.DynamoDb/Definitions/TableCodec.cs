@@ -101,6 +101,7 @@ internal static class TableCodec
         WriteOptional(json, "history", table.History);
         WriteOptional(json, "archived", table.Archived);
         WriteOptional(json, "filling", table.Filling);
+        WriteOptional(json, "transfer", table.Transfer);
         WriteOptional(json, "holds", table.Holds.IsEmpty ? null : table.Holds.ToArray());
         json.WriteEndObject();
     }
@@ -138,6 +139,7 @@ internal static class TableCodec
             History = ReadOptional<TableHistory>(json, "history"),
             Archived = ReadOptional<ArchiveEntry>(json, "archived"),
             Filling = ReadOptional<CopyJob>(json, "filling"),
+            Transfer = ReadOptional<TransferMark>(json, "transfer"),
             Holds = [.. ReadOptional<CopyHold[]>(json, "holds") ?? []],
             Settings = new TableSettings
             {

@@ -76,6 +76,9 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The work that has yet to fill the bucket, or null.</summary>
     public CopyJob? Filling { get; init; }
 
+    /// <summary>The export or import that owns this definition, or null.</summary>
+    public TransferMark? Transfer { get; init; }
+
     /// <summary>The marks of the jobs that copy from this table or backup.</summary>
     public ImmutableArray<CopyHold> Holds { get; init; } = [];
 

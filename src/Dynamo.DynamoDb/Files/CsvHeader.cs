@@ -8,7 +8,7 @@ namespace Dynamo.DynamoDb;
 internal sealed record CsvColumn(string Name, string? Type);
 
 /// <summary>The header of a CSV file: the first row that names the table's keys.</summary>
-/// <param name="Line">Its line, from 1.</param>
+/// <param name="Line">Its line, from 1; 0 if it is not in the file.</param>
 /// <param name="Separator">The separator with which it does so.</param>
 /// <param name="IsPadded">Whether spaces follow all of its separators, so that cells must be trimmed too.</param>
 /// <param name="Cells">Its cells.</param>
@@ -20,9 +20,12 @@ internal sealed record CsvHeader(long Line, char Separator, bool IsPadded, strin
     /// <exception cref="InvalidDataException">There is none.</exception>
     public static CsvHeader Find(byte[] head, ReadContext context)
     {
+        if (context.Header is { } names) return new CsvHeader(0, context.Separator!.Value, false, [.. names]);
         var keys = context.Keys.Select(static key => key.Name).ToList();
-        var rows = ",;\t|".SelectMany(separator => FirstRows(head, separator))
-            .OrderBy(static row => row.Line).ThenByDescending(static row => row.Cells.Length).ToList();
+        var rows = context.Separator is { } given
+            ? [.. FirstRows(head, given).Take(1).Select(static row => row with { IsPadded = false })]
+            : ",;\t|".SelectMany(separator => FirstRows(head, separator))
+                .OrderBy(static row => row.Line).ThenByDescending(static row => row.Cells.Length).ToList();
         return rows.Find(row => !keys.Except(row.Cells.Select(cell => Split(cell, context).Name)).Any())
             ?? throw new InvalidDataException(
                 "This is neither JSON nor CSV with a header row that names the table's keys, "
@@ -87,6 +90,7 @@ internal sealed record CsvHeader(long Line, char Separator, bool IsPadded, strin
         var name = cell.Trim().TrimStart('\uFEFF');
         var start = name.LastIndexOf(" (", StringComparison.Ordinal);
         return start > 0 && name[^1] == ')' && name[(start + 2)..^1] is var type && CsvCells.Types.Contains(type)
+            && context.Separator is null
             && !context.ColumnTypes.ContainsKey(name) && !context.Attributes.Any(key => key.Name == name)
                 ? new CsvColumn(name[..start], type)
                 : new CsvColumn(name, null);

@@ -30,7 +30,7 @@ internal sealed partial class CsvItemReader(ItemFile file, ReadContext context)
             MaxRecordSize = MaxRowBytes,
             OnMalformedRecord = row => _malformed = row.Reason,
         });
-        var columns = ReadHeader(reader, header);
+        var columns = header.Line == 0 ? CsvHeader.Columns(header.Cells, context) : ReadHeader(reader, header);
         while (Advance(reader))
         {
             var error = Check(reader);

@@ -43,6 +43,9 @@ internal sealed partial class ItemFile(string path)
     /// <summary>The text of a pipe that has been opened already; otherwise null.</summary>
     public TextFile? Opened { get; init; }
 
+    /// <summary>The content, if the path is only a name for messages; otherwise null.</summary>
+    public Stream? Content { get; init; }
+
     /// <summary>The format in which the file is read; null until then.</summary>
     public string? Format { get; private set; }
 
@@ -59,7 +62,7 @@ internal sealed partial class ItemFile(string path)
         var last = 0L;
         try
         {
-            var file = Opened ?? await TextFile.Open(path, cancel).ConfigureAwait(false);
+            var file = Opened ?? await TextFile.Open(Content ?? File.OpenRead(path), cancel).ConfigureAwait(false);
             using var text = file.Text;
             Format = context is null || ExpectedItems is not null ? ReadContext.DynamoDbJson
                 : context.Format ?? DetectFormat(file.Head);

@@ -1,8 +1,5 @@
-using System.Buffers;
 using System.IO.Compression;
 using System.IO.Hashing;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using Dynamo.Platform;
 
 namespace Dynamo.DynamoDb;
@@ -10,13 +7,10 @@ namespace Dynamo.DynamoDb;
 /// <summary>Writes a file of DynamoDB JSON lines, and verifies it.</summary>
 internal sealed class ItemFileWriter : IDisposable
 {
-    private const int BufferBytes = 64 << 10;
-
     private readonly string _path;
     private readonly FileStream _file;
     private readonly Stream _text;
-    private readonly ArrayBufferWriter<byte> _buffer = new();
-    private readonly Utf8JsonWriter _json;
+    private readonly JsonItemWriter _json;
     private readonly XxHash128 _digest = new();
 
     /// <summary>Creates the file, or empties it. Only its owner can read it.</summary>
@@ -25,35 +19,26 @@ internal sealed class ItemFileWriter : IDisposable
         _path = path;
         _file = PrivateFiles.Open(path, FileMode.Create, FileAccess.Write);
         _text = isCompressed ? new GZipStream(_file, CompressionLevel.Optimal, leaveOpen: true) : _file;
-        _json = new(_buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        _json = new JsonItemWriter(_text);
     }
 
     /// <summary>The number of items written.</summary>
-    public long Items { get; private set; }
+    public long Items => _json.Items;
 
     /// <summary>The size of these items, as DynamoDB counts it.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes => _json.Bytes;
 
     public void Write(Item item)
     {
-        _json.WriteStartObject();
-        _json.WritePropertyName("Item");
-        item.Write(_json);
-        _json.WriteEndObject();
-        _json.Flush();
-        _json.Reset();
-        _buffer.Write("\n"u8);
+        _json.Write(item);
         _digest.Append(item.Bytes.Span);
-        Items++;
-        Bytes += item.Size;
-        if (_buffer.WrittenCount >= BufferBytes) Flush();
     }
 
     /// <summary>Syncs and closes the file, and checks that an import reads the same items from it.</summary>
     /// <exception cref="IOException">The file has other items.</exception>
     public async Task Finish(CancellationToken cancel)
     {
-        Flush();
+        _json.Flush();
         if (_text != _file) await _text.DisposeAsync().ConfigureAwait(false);
         DiskSync.File(_file);
         await _file.DisposeAsync().ConfigureAwait(false);
@@ -79,10 +64,4 @@ internal sealed class ItemFileWriter : IDisposable
 
     private static IOException Damaged(string place, string reason) =>
         new($"{place}: The export cannot be read back. {reason}");
-
-    private void Flush()
-    {
-        _text.Write(_buffer.WrittenSpan);
-        _buffer.ResetWrittenCount();
-    }
 }

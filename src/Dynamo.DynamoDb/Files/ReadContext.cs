@@ -12,5 +12,11 @@ internal sealed record ReadContext(
 {
     public const string DynamoDbJson = "dynamodb-json", PlainJson = "plain-json", Csv = "csv";
 
+    /// <summary>The separator of CSV files whose header is their first row, and has no types; null to detect.</summary>
+    public char? Separator { get; init; }
+
+    /// <summary>The columns of such files if they have no header; otherwise null.</summary>
+    public IReadOnlyList<string>? Header { get; init; }
+
     public CsvTypeHints Hints { get; } = new();
 }

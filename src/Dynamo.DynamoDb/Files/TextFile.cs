@@ -15,9 +15,8 @@ internal sealed record TextFile(Stream Text, byte[] Head, bool IsPipe)
 
     /// <summary>Opens a file in UTF-8, UTF-16 or UTF-32, which may be compressed with gzip.</summary>
     /// <exception cref="InvalidDataException">It is binary, or its compression is damaged.</exception>
-    public static async Task<TextFile> Open(string path, CancellationToken cancel)
+    public static async Task<TextFile> Open(Stream file, CancellationToken cancel)
     {
-        var file = File.OpenRead(path);
         var isPipe = !file.CanSeek;
         var decoded = await Decode(file, cancel).ConfigureAwait(false);
         var (head, text) = await Peek(decoded, BufferBytes, cancel).ConfigureAwait(false);

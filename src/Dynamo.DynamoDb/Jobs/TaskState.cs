@@ -15,12 +15,19 @@ internal sealed record TaskState(string Kind, string Table, string Subject)
     /// <summary>The progress of a backup or restore, or null for another task.</summary>
     public CopyProgress? Copy { get; init; }
 
+    /// <summary>The progress of a task that keeps its own state, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ReportedProgress? Reported { get; init; }
+
     /// <summary>The version that was read, for a compare-and-set.</summary>
     [JsonIgnore]
     public ReadOnlyMemory<byte> Context { get; init; }
 
     public static TaskState Of(Found found) => SweepJson.Decode<TaskState>(found) with { Context = found.Context };
 }
+
+/// <summary>The number of processed items, and the finished share if it is known.</summary>
+internal sealed record ReportedProgress(long Items, double? Fraction);
 
 /// <summary>A scan that is split into parts of consecutive partitions.</summary>
 /// <param name="Id">A random id, which is the prefix of the keys of its parts.</param>

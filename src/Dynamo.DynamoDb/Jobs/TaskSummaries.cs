@@ -17,7 +17,7 @@ internal static class TaskSummaries
     {
         if (store.Node.BucketTypes.GetValueOrDefault(TableType.Name) is not { IsActive: true }) return [];
         var tasks = new Dictionary<(string Kind, string Id), TaskSummary>();
-        foreach (var table in tables.Where(static table => !table.IsDeleting))
+        foreach (var table in tables.Where(static table => table is { IsDeleting: false, Transfer: null }))
         {
             var kind = table.Filling is not null ? TaskKinds.OfCopy(table)
                 : table.Indexes.Any(static index => index.IsBackfilling || index.Kind == IndexKinds.Converting)
@@ -31,7 +31,7 @@ internal static class TaskSummaries
             foreach (var (key, found) in await store.List(StoredTask.Tasks).ConfigureAwait(false))
             {
                 var (id, state) = (Encoding.UTF8.GetString(key.SortKey), TaskState.Of(found));
-                if (state is { Scan: null, Copy: null or { Stage: CopyStage.Done } }) continue;
+                if (state is { Scan: null, Reported: null, Copy: null or { Stage: CopyStage.Done } }) continue;
                 tasks[(state.Kind, id)] = await Summarize(new StoredTask(store, id), state).ConfigureAwait(false);
             }
 
@@ -78,6 +78,7 @@ internal static class TaskSummaries
     private static async Task<TaskSummary> Summarize(StoredTask task, TaskState state)
     {
         var summary = new TaskSummary(state.Kind, state.Table);
+        if (state.Reported is { } own) return summary with { Items = own.Items, Progress = own.Fraction };
         if (state.Scan is not { } scan) return summary with { Items = TaskTotals.Sum(state.Copy!.Scanned).Items };
         var parts = await task.ReadParts(scan).ConfigureAwait(false);
         var done = Array.FindAll(parts, static part => part.After is null);

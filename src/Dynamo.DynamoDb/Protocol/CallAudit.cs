@@ -8,7 +8,7 @@ internal static class CallAudit
     private static readonly string[] Members =
     [
         "TableName", "ResourceArn", "BackupArn", "SourceTableName", "SourceTableArn", "TargetTableName", "IndexName",
-        "BackupName", "RegionName",
+        "BackupName", "RegionName", "TableArn", "S3Bucket", "S3Prefix", "S3KeyPrefix",
     ];
 
     public static void Record(
@@ -33,10 +33,15 @@ internal static class CallAudit
         {
             using var json = RequestJson.Parse(body);
             var target = HttpAudit.TargetIn(json.RootElement, Members);
+            if (operation.Name == "ImportTable")
+                target = $"{TargetIn("TableCreationParameters")},{TargetIn("S3BucketSource")}";
             if (operation.Name != "Forward") return (operation.Name, target);
             var name = new RequestReader(json.RootElement).Structure("Request")?.String("operation");
             var forwarded = ApiOperations.All.FirstOrDefault(known => known.Name == name) ?? operation;
             return forwarded.Permission == Right.Administer ? (forwarded.Name, target) : null;
+
+            string TargetIn(string member) =>
+                HttpAudit.TargetIn(JsonInput.Member(json.RootElement, member) ?? default, Members);
         }
         catch (ApiException)
         {

@@ -7,6 +7,7 @@ internal static class TableJobs
     [
         new Replicator(service),
         new FillJob(service),
+        new TransferJob(service),
         new CaptureJob(service.Histories),
         new HistoryMaintenance(service),
         .. OffsiteJob.All(service),

@@ -57,13 +57,19 @@ internal sealed class Authorization
         if (held < required) throw Denied($". {Shortfall(held, required)}");
     }
 
+    /// <summary>Returns the prefixes of those keys that have the operation's permission on a table.</summary>
+    public IEnumerable<ObjectLocation> S3PrefixesOn(string table) =>
+        _keys.Where(key => PermissionOf(key, table) >= _operation.Permission).SelectMany(static key => key.S3Prefixes);
+
     private static string Shortfall(Right held, Right required) =>
         $"It has {NameOf(held)} permission; this operation requires {NameOf(required)} permission.";
 
     private static string NameOf(Right right) => right == Right.None ? "no" : right.ToString().ToLowerInvariant();
 
-    private Right PermissionOn(string table) => _keys.Max(key =>
-        key.Tables is null || key.Tables.Any(pattern => TablePattern.Matches(pattern, table)) ? key.May : Right.None);
+    private static Right PermissionOf(AccessToken key, string table) =>
+        key.Tables is null || key.Tables.Any(pattern => TablePattern.Matches(pattern, table)) ? key.May : Right.None;
+
+    private Right PermissionOn(string table) => _keys.Max(key => PermissionOf(key, table));
 
     private ApiException Denied(string reason) => ApiException.AccessDenied(
         $"The {_caller} is not authorized to perform: dynamodb:{_operation.Name}{reason}");

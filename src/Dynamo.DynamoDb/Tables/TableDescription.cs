@@ -34,7 +34,7 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         json.WriteKeySchema(table.Keys, partitionCount: 1);
         WriteSettings(table.Settings);
         if (table.History?.Streams is [.., var stream]) WriteStream(stream);
-        if (table.Filling is { } job) WriteRestore(job);
+        if (table is { Filling: { } job, Transfer: null }) WriteRestore(job);
         if (table.Replicas is { Detached: null } set && set.Peers() is [_, ..] peers) WriteReplicas(peers);
         var indexes = DeletedIndex is null ? table.Indexes : table.Indexes.Add(DeletedIndex);
         foreach (var kind in indexes.GroupBy(static index => index.IsLocal))

@@ -123,7 +123,7 @@ public sealed class ImportExportTests : TableCopyFixture
                  "s3SseKmsKeyId":null,"manifestFilesS3Key":"{{Prefix}}/manifest-files.json","itemCount":{{total}},
                  "outputFormat":"{{format}}","exportType":"{{type}}"}
                 """, Encoding.UTF8);
-            var checksum = ExportDirectory.ChecksumOf(new MemoryStream(data));
+            var checksum = ExportManifest.ChecksumOf(new MemoryStream(data));
             File.WriteAllText($"{export}/manifest-files.json", $$"""
                 {"itemCount":{{inFile}},"md5Checksum":"{{checksum}}","dataFileS3Key":"{{Prefix}}/data/a.json.gz"}
                 {"itemCount":0,"md5Checksum":"1B2M2Y8AsgTpgAmY7PhCfg==","dataFileS3Key":"{{Prefix}}/data/empty.json.gz"}

@@ -45,6 +45,18 @@ internal static class SampleRequests
             $"{Arn.Replace("Resource", "SourceTable")},'TargetTableName':'shop-new',{Latest}",
             $"'SourceTableName':'shop-a','TargetTableName':'TABLE',{Latest}",
         ],
+        "ExportTableToPointInTime" =>
+        [
+            $"{Arn.Replace("Resource", "Table")},'S3Bucket':'data',"
+            + "'FilterSpecification':{'FilterExpression':'attribute_exists(x)'}",
+        ],
+        "ImportTable" => Wrap(
+            "'InputFormat':'CSV','S3BucketSource':{'S3Bucket':'data'},'TableCreationParameters':{",
+            MembersOf("CreateTable", table),
+            "}"),
+        "DescribeExport" => [Backup.Replace("Backup", "Export").Replace("backup", "export")],
+        "DescribeImport" => [Backup.Replace("Backup", "Import").Replace("backup", "import")],
+        "ListExports" or "ListImports" => [Arn.Replace("Resource", "Table")],
         "DescribeStream" => [$"'StreamArn':'{Stream}'"],
         "GetShardIterator" =>
             [$"'StreamArn':'{Stream}','ShardId':'shardId-00000001767225600000-00000000','ShardIteratorType':'LATEST'"],

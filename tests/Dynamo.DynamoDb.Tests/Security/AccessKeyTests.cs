@@ -100,7 +100,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
         "admin", "admin-secret",
         "BatchWriteItem CreateTable DeleteItem DeleteTable PutItem TagResource TransactWriteItems UntagResource "
         + "UpdateItem UpdateTable UpdateTimeToLive CreateBackup DeleteBackup UpdateContinuousBackups "
-        + "RestoreTableFromBackup RestoreTableToPointInTime UpdateContributorInsights")]
+        + "RestoreTableFromBackup RestoreTableToPointInTime UpdateContributorInsights ImportTable "
+        + "ExportTableToPointInTime")]
     public async Task A_key_may_read_and_call_only_the_other_operations_of_its_permission(
         string id, string secret, string writes)
     {
@@ -112,7 +113,8 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
         const string Reads = "BatchGetItem DescribeLimits DescribeTable DescribeTimeToLive GetItem ListTables "
             + "ListTagsOfResource Query Scan TransactGetItems BatchExecuteStatement ExecuteStatement "
             + "ExecuteTransaction DescribeBackup ListBackups DescribeContinuousBackups ListStreams DescribeStream "
-            + "GetShardIterator GetRecords DescribeContributorInsights ListContributorInsights";
+            + "GetShardIterator GetRecords DescribeContributorInsights ListContributorInsights DescribeExport "
+            + "DescribeImport ListExports ListImports";
         Assert.Equal($"{Reads} {writes}".Trim().Split(' ').Order(), allowed.Order());
     }
 

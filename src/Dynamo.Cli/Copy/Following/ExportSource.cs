@@ -24,8 +24,8 @@ internal sealed class ExportSource(ITableSource live, ExportDirectory export) : 
     /// <exception cref="CommandFailure">The export is damaged, or the stream does not continue it.</exception>
     public static ExportSource Open(string directory, ITableSource live, TableDefinition table, ShardListing stream)
     {
-        if (!File.Exists(Path.Combine(directory, ExportDirectory.SummaryName)))
-            throw Unusable($"{ExportDirectory.SummaryName} is missing in {directory}. Name a finished export.");
+        if (!File.Exists(Path.Combine(directory, ExportManifest.SummaryName)))
+            throw Unusable($"{ExportManifest.SummaryName} is missing in {directory}. Name a finished export.");
         var export = ExportDirectory.Open(directory);
 
         // The time in an export of 'dynamo export' is not that of its data if it was made from backups.

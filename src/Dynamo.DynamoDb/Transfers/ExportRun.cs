@@ -1,0 +1,172 @@
+using System.IO.Compression;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>An item of an export.</summary>
+/// <param name="Last">The last row of the hidden backup that belongs to it.</param>
+/// <param name="New">The item at the exported time, or null.</param>
+/// <param name="Old">The item at the start of an incremental export's period, or null.</param>
+/// <param name="Time">The time of its last change in that period, in microseconds since the Unix epoch.</param>
+internal sealed record ExportedItem(Key Last, Item? New, Item? Old = null, long Time = 0);
+
+/// <summary>Uploads an export's hidden backup as data files, and then its manifests.</summary>
+/// <remarks>
+/// A file's name and items depend only on the backup. An attempt that repeats one therefore leaves no duplicates for
+/// readers that ignore the manifests.
+/// </remarks>
+internal sealed class ExportRun
+{
+    private const string Root = "AWSDynamoDB";
+    private const int MaxFileBytes = 16 << 20, SmallTablesPerFile = 16;
+
+    private readonly TransferAttempt _attempt;
+    private readonly TableDefinition _backup;
+    private readonly ExportRequest _request;
+    private readonly Func<Item, bool> _filter;
+    private readonly IObjectStore _objects;
+
+    public ExportRun(TransferAttempt attempt, TableDefinition backup)
+    {
+        _attempt = attempt;
+        _backup = backup;
+        _request = new ExportRequest(Record.ReadRequest());
+        _filter = _request.FilterFor(backup);
+        _objects = attempt.Open(_request.Headers);
+    }
+
+    private TransferRecord Record => _attempt.Record;
+
+    private SweepStore Store => _attempt.Service.Store;
+
+    /// <summary>Returns the key of a file in an export's directory, relative to the requested prefix.</summary>
+    public static string KeyOf(TransferRecord export, string name) => $"{Root}/{export.Id}/{name}";
+
+    /// <summary>Returns the result, or null if the backup is still being copied.</summary>
+    public async Task<TransferResult?> Run()
+    {
+        // Wrong settings show before the table has been copied.
+        if (Record.FileList is null)
+        {
+            await Put(ExportManifest.StartedName, default).ConfigureAwait(false);
+            await _attempt.Save(Record with { FileList = ExportManifest.DataName }).ConfigureAwait(false);
+        }
+
+        if (_backup.Filling is not null)
+        {
+            if (Record.Since is null) return null;
+            await new ChangeSpool(_attempt, _backup).Fill().ConfigureAwait(false);
+        }
+
+        while (Record.After is not null) await WriteDataFile().ConfigureAwait(false);
+        if (Record.Since is null && Record.Processed != _backup.Archived!.ItemCount)
+            throw new TaskAbandonedException($"it has read {Record.Processed} of {_backup.Archived.ItemCount} items");
+        await WriteManifests().ConfigureAwait(false);
+        return TransferResult.Completed;
+    }
+
+    private Task Put(string name, ReadOnlyMemory<byte> content) =>
+        _objects.Put(KeyOf(Record, name), content, _attempt.Cancel);
+
+    private async Task WriteDataFile()
+    {
+        using var content = new MemoryStream();
+        var next = await Compress(content).ConfigureAwait(false);
+
+        // An export without items has one empty file, so that it can be imported too.
+        if (next.Items > Record.Items || next is { After: null, Files: 0 })
+        {
+            var name = $"{ExportManifest.DataName}/{Record.Id}-{Record.Files + 1:D6}.json.gz";
+            var key = Record.Since is null ? KeyOf(Record, name) : $"{Root}/{name}";
+            content.Position = 0;
+            var file = new ExportedFile(
+                Record.Location.KeyOf(key), next.Items - Record.Items, next.Bytes - Record.Bytes,
+                ExportManifest.ChecksumOf(content));
+
+            // An attempt that was paused may have read a backup that is being purged, and must not replace a good file.
+            await _attempt.ReadTarget().ConfigureAwait(false);
+            await _objects.Put(key, content.GetBuffer().AsMemory(0, (int)content.Length), _attempt.Cancel)
+                .ConfigureAwait(false);
+            await _attempt.Store.WriteFiles(Record, Record.Files, [file]).ConfigureAwait(false);
+            next = next with { Files = Record.Files + 1 };
+        }
+
+        if (next.After is null) next = next with { WrittenAt = Store.Time.GetUtcNow() };
+        await _attempt.Save(next, next.After is null ? 1 : (double)next.Partition / Store.Node.Ring.PartitionCount)
+            .ConfigureAwait(false);
+    }
+
+    // Returns the progress after the next file.
+    private async Task<TransferRecord> Compress(MemoryStream content)
+    {
+        using var gzip = new GZipStream(content, CompressionLevel.Optimal, leaveOpen: true);
+        using var writer = new JsonItemWriter(gzip);
+        var (next, count) = (Record with { After = null }, 0L);
+        var rows = Scan(new ScanCursor(new PartitionId(Record.Partition), Record.After));
+        await foreach (var item in (Record.Since is null ? rows : ChangeSpool.Merge(rows)).ConfigureAwait(false))
+        {
+            Write(writer, item);
+            if (++count < SmallTablesPerFile * Store.Limits.SmallTableItems && writer.Bytes < MaxFileBytes) continue;
+            next = next with { Partition = Store.Node.Ring.PartitionOf(item.Last).Index, After = [.. item.Last.Name] };
+            break;
+        }
+
+        writer.Flush();
+        return next with
+        {
+            Processed = next.Processed + count,
+            Items = next.Items + writer.Items,
+            Bytes = next.Bytes + writer.Bytes,
+        };
+    }
+
+    private void Write(JsonItemWriter writer, ExportedItem item)
+    {
+        if ((item.New ?? item.Old) is not { } latest || Equals(item.Old, item.New) || !_filter(latest)) return;
+        var old = _request.View == ExportRequest.BothImages ? _request.Project(item.Old) : null;
+        if (Record.Since is null) writer.Write(_request.Project(latest)!);
+        else writer.WriteChange(item.Time, _backup.KeyAttributesOf(latest), old, _request.Project(item.New));
+    }
+
+    private async IAsyncEnumerable<ExportedItem> Scan(ScanCursor? next)
+    {
+        while (next is { } from)
+        {
+            var page = await _attempt.Persist(() => Store.Scan(_backup.Bucket, from)).ConfigureAwait(false);
+            foreach (var (key, found) in page.Items) yield return new ExportedItem(key, StoredItem.Of(found)?.Item);
+            await _attempt.EndPage().ConfigureAwait(false);
+            next = page.Next;
+        }
+    }
+
+    private async Task WriteManifests()
+    {
+        var files = await _attempt.Store.ReadFiles<ExportedFile>(Record).ConfigureAwait(false);
+
+        // This proves that the list was read before any cleanup. Every attempt writes the same manifests.
+        await _attempt.ReadTarget().ConfigureAwait(false);
+        var summary = ExportManifest.Summary(
+            _backup.Arn, Record.TableId, Record.Id, Record.StartedAt, Record.WrittenAt!.Value, files);
+        summary["s3Bucket"] = Record.Location.Bucket;
+        summary["s3Prefix"] = _request.Destination.Prefix is "" ? null : _request.Destination.Prefix;
+        summary["s3SseAlgorithm"] = _request.Algorithm;
+        summary["s3SseKmsKeyId"] = _request.Headers.KmsKeyId;
+        summary["manifestFilesS3Key"] = Record.Location.KeyOf(KeyOf(Record, ExportManifest.FilesName));
+        if (Record.Since is { } since)
+        {
+            summary.Remove("exportTime");
+            summary["version"] = "2023-08-01";
+            summary["exportType"] = ExportManifest.Incremental;
+            summary["exportFromTime"] = ExportManifest.Format(since.RestoredTo);
+            summary["exportToTime"] = ExportManifest.Format(Record.Until);
+            summary["outputView"] = _request.View;
+        }
+        else
+        {
+            summary["exportTime"] = ExportManifest.Format(Record.Until);
+            var definition = _backup.WithoutHistory().WithId(Record.TableId) with { Transfer = null };
+            await Put(ExportManifest.DefinitionName, TableCodec.Encode(definition).Body).ConfigureAwait(false);
+        }
+
+        foreach (var (name, text) in ExportManifest.Of(summary, files)) await Put(name, text).ConfigureAwait(false);
+    }
+}

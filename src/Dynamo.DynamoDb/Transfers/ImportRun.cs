@@ -1,0 +1,139 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Fills a table that is being created from the objects that were listed when its import began.</summary>
+internal sealed class ImportRun
+{
+    public const string InvalidItems = "ItemValidationError";
+
+    private const int MaxObjects = 50_000, ObjectsPerRow = 100, MaxListedErrors = 10;
+
+    private static readonly TimeSpan SaveEvery = TimeSpan.FromSeconds(10);
+
+    private readonly TransferAttempt _attempt;
+    private readonly TableDefinition _table;
+    private readonly ImportRequest _request;
+    private readonly IObjectStore _objects;
+    private readonly ItemBatches _items;
+
+    // The progress, including the items in the buffer.
+    private TransferRecord _reached;
+    private long _savedAt;
+
+    public ImportRun(TransferAttempt attempt, TableDefinition table)
+    {
+        _attempt = attempt;
+        _table = table;
+        _reached = attempt.Record;
+        _request = new ImportRequest(_reached.ReadRequest());
+        _objects = attempt.Open(new S3Headers(_request.Source.Owner));
+        _items = new ItemBatches(attempt.Service.Store, table, attempt.Persist);
+        _savedAt = Time.GetTimestamp();
+    }
+
+    private TimeProvider Time => _attempt.Service.Time;
+
+    public async Task<TransferResult> Run()
+    {
+        if (_reached.FileList is null && await PinObjects().ConfigureAwait(false) is { } failure) return failure;
+        var objects = await _attempt.Store.ReadFiles<StoredObject>(_reached).ConfigureAwait(false);
+#pragma warning disable RS0030 // The readers block while they wait for data, so they need a thread of their own.
+        await Task.Factory.StartNew(
+            () => Load(objects), _attempt.Cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .ConfigureAwait(false);
+#pragma warning restore RS0030
+        await Save(fraction: 1).ConfigureAwait(false);
+        if (_reached.Errors is []) return TransferResult.Completed;
+        var message = $"The files have {FileMessages.Count(_reached.Processed - _reached.Items, "error")}. "
+            + (_reached.Items > 0 ? "The table has the valid items." : "No item is valid, so there is no table.")
+            + $"\n{string.Join('\n', _reached.Errors)}";
+        return TransferResult.Failed(InvalidItems, message) with { KeepsTable = _reached.Items > 0 };
+    }
+
+    // The store is opened at the allowed prefix, so a key prefix "team" cannot reach the objects of "team2".
+    private async Task<TransferResult?> PinObjects()
+    {
+        var prefix = _request.Source.Prefix[_reached.Location.Path.Length..].TrimStart('/');
+        var objects = await _objects.List(prefix, _attempt.Cancel).Take(MaxObjects + 1).ToListAsync(_attempt.Cancel)
+            .ConfigureAwait(false);
+        if (objects.Count == 0)
+            return TransferResult.Failed("S3NoSuchKey", $"No object starts with {_objects.Location}/{prefix}.");
+        if (objects.Count > MaxObjects)
+            return TransferResult.Failed("LimitExceeded", $"An import can have at most {MaxObjects} objects.");
+        _reached = _reached with { FileList = TableRuntime.NewId() };
+        foreach (var (part, listed) in objects.Chunk(ObjectsPerRow).Index())
+            await _attempt.Store.WriteFiles(_reached, part, listed).ConfigureAwait(false);
+        await Save(fraction: 0).ConfigureAwait(false);
+        return null;
+    }
+
+    private void Load(List<StoredObject> objects)
+    {
+        var total = objects.Sum(static listed => (double)listed.Size);
+        var done = objects.Take(_reached.Files).Sum(static listed => listed.Size);
+        foreach (var listed in objects.Skip(_reached.Files))
+        {
+            using var reader = new ObjectReader(_objects, listed, _attempt.Cancel);
+            var file = new ItemFile($"{_objects.Location}/{listed.Key}") { Content = reader.Content };
+            var skipped = _reached.Lines;
+            if (listed.Size > 0) file.Read(_request.Context, Handle, _attempt.Cancel).GetAwaiter().GetResult();
+            done += listed.Size;
+            _reached = _reached with { Files = _reached.Files + 1, Lines = 0 };
+
+            // A compressed object can be read only from its start.
+            ValueTask Handle(ItemLine line)
+            {
+                _attempt.Cancel.ThrowIfCancellationRequested();
+                if (skipped-- > 0) return default;
+                Add(line);
+                if (_items.IsFull || Time.GetElapsedTime(_savedAt) >= SaveEvery)
+                    Save((done + reader.Position) / total).GetAwaiter().GetResult();
+                return default;
+            }
+        }
+    }
+
+    private void Add(ItemLine line)
+    {
+        var error = line.Item is null ? line.Error
+            : line.IsDelete || line.ChangedAt is not null ? "This is a change, not an item. Use 'dynamo import'."
+            : TryAdd(line.Item);
+        _reached = _reached with
+        {
+            Lines = _reached.Lines + 1,
+            Processed = _reached.Processed + 1,
+            Items = _reached.Items + (error is null ? 1 : 0),
+            Bytes = _reached.Bytes + (line.Item?.Size ?? 0),
+
+            // Invalid items must not hide a file that was read only in part.
+            Errors = error is null || _reached.Errors.Length >= MaxListedErrors * (line.EndsFile ? 2 : 1)
+                ? _reached.Errors
+                : [.. _reached.Errors, $"{line.Place}: {FileMessages.Line(error)}"],
+        };
+    }
+
+    // Returns the error that PutItem would have, or null.
+    private string? TryAdd(Item item)
+    {
+        try
+        {
+            var key = _table.KeyOfItem(item);
+            IndexTerms.Validate(_table, item);
+            var value = StoredItem.Encode(_table, item);
+            if (value.Body.Length > _attempt.Service.MaxValueBytes)
+                return "The item is larger than dynamo.requests.max-value-bytes.";
+            _items.Add(key, value);
+            return null;
+        }
+        catch (ApiException invalid)
+        {
+            return invalid.Message;
+        }
+    }
+
+    private async Task Save(double fraction)
+    {
+        await _attempt.Flush(_items).ConfigureAwait(false);
+        await _attempt.Save(_reached, fraction).ConfigureAwait(false);
+        _savedAt = Time.GetTimestamp();
+    }
+}

@@ -1,0 +1,76 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>One node's turn at a transfer. It ends when another node changes the record.</summary>
+internal sealed class TransferAttempt(DynamoDbService service, TransferRecord record, CancellationToken cancel)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+
+    private readonly SweepPace _pace = new(service.Store, SweepPace.Prompt);
+
+    public DynamoDbService Service => service;
+
+    public TransferStore Store { get; } = new(service.Store);
+
+    public CancellationToken Cancel => cancel;
+
+    /// <summary>The record as it was last stored.</summary>
+    public TransferRecord Record { get; private set; } = record;
+
+    /// <summary>Opens the transfer's location. A node without the setting leaves the work to the others.</summary>
+    public IObjectStore Open(S3Headers headers) => service.Objects.S3 is not null
+        ? service.Objects.Open(Record.Location, headers)
+        : throw new ObjectStoreException(ObjectFault.Unavailable, $"Set dynamo.s3.endpoint on {service.Node.Self}.");
+
+    /// <summary>Returns the imported table or the hidden backup, or null if it has been deleted.</summary>
+    public async Task<TableDefinition?> FindTarget() =>
+        await service.Catalog.Read(TransferRecord.TargetOf(Record.Name, Record.Table)).ConfigureAwait(false)
+            is { IsDeleting: false, KeepsItems: true } target && target.Transfer?.Name == Record.Name
+            ? target
+            : null;
+
+    /// <summary>Returns the target, which still has everything that was written to it.</summary>
+    /// <exception cref="TaskAbandonedException">It does not.</exception>
+    public Task<TableDefinition> ReadTarget() => Persist(async () =>
+        await FindTarget().ConfigureAwait(false) is { } target
+        && await service.Histories.ReadGeneration(target).ConfigureAwait(false) == Record.Generation
+            ? target
+            : throw Abandoned());
+
+    public TaskAbandonedException Abandoned() =>
+        new($"the table {Record.Table} or its history has been replaced, or a loss was accepted");
+
+    /// <summary>Stores progress, from which another attempt can continue.</summary>
+    /// <param name="reached">A changed copy of a record of this attempt.</param>
+    /// <param name="fraction">The finished share, for the status, or null if it is unknown.</param>
+    public async Task Save(TransferRecord reached, double? fraction = null)
+    {
+        await ReadTarget().ConfigureAwait(false);
+        Record =
+            await Store.Write(reached with { Context = Record.Context, FailingSince = null }).ConfigureAwait(false);
+        await Store.Report(Record.Name, new ReportedProgress(Record.Processed, fraction))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Writes items, which take effect only while the record is unchanged.</summary>
+    public Task Flush(ItemBatches items) =>
+        items.Flush(() => new WriteGuard(TransferStore.KeyOf(Record.Name), Record.Context), EndPage, cancel);
+
+    /// <summary>Yields to clients.</summary>
+    public Task EndPage() => _pace.EndPage(cancel);
+
+    /// <summary>Retries a step while a node restarts, because a new attempt would read its file again.</summary>
+    public async Task<T> Persist<T>(Func<Task<T>> step)
+    {
+        for (var startedAt = service.Time.GetTimestamp(); ;)
+        {
+            try
+            {
+                return await step().ConfigureAwait(false);
+            }
+            catch (ApiException) when (service.Time.GetElapsedTime(startedAt) < SweepClaim.Lifetime)
+            {
+                await Task.Delay(RetryDelay, service.Time, cancel).ConfigureAwait(false);
+            }
+        }
+    }
+}

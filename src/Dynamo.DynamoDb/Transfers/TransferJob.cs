@@ -1,0 +1,118 @@
+namespace Dynamo.DynamoDb;
+
+/// <summary>Runs each unfinished export or import on one node, and applies its result.</summary>
+internal sealed class TransferJob(DynamoDbService service) : Job("An export or import of the table", slots: 2)
+{
+    private const string InternalError = "InternalServerError";
+
+    private static readonly TimeSpan GiveUpAfter = TimeSpan.FromHours(1);
+
+    private readonly TransferStore _store = new(service.Store);
+
+    // A deleted table leaves only its task, and an accepted loss can leave only a definition.
+    public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
+    {
+        var marked = (await poll.WithArchive().ConfigureAwait(false))
+            .Where(static table => table is { Transfer: not null, KeepsItems: true })
+            .Select(static table => (table.Transfer!.Name, Table: table.Name));
+        var running = service.Objects.S3 is null ? [] : await _store.ListRunning().ConfigureAwait(false);
+        return marked.Union(running.Select(static task => (Name: task.Subject, task.Table))).Select(due => JobStep.Of(
+            due.Name.Split(' ')[0], TransferStore.TaskIdOf(due.Name), due.Table,
+            () => Run(due.Name, due.Table, poll.Cancel)));
+    }
+
+    /// <summary>Continues a transfer as far as possible, unless another node has claimed it.</summary>
+    public Task Run(string name, string table, CancellationToken cancel) =>
+        SweepClaim.Run(service.Store, SweepStore.ClaimKey("transfer", name), async claim =>
+        {
+            // A slow upload can outlast the claim. If that is lost anyway, the record's version stops this attempt.
+            var work = Continue(name, TransferRecord.TargetOf(name, table), cancel);
+            while (!work.IsCompleted)
+            {
+                await work.WaitAsync(SweepClaim.Lifetime / 6, service.Time, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!work.IsCompleted)
+                    await ((Task)claim.Renew()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await work.ConfigureAwait(false);
+        });
+
+    private static string CodeOf(ObjectFault fault) => fault switch
+    {
+        ObjectFault.NoSuchBucket => "S3NoSuchBucket",
+        ObjectFault.AccessDenied => "S3AccessDenied",
+        ObjectFault.Changed => "ObjectModifiedInS3DuringImport",
+        _ => "S3Error",
+    };
+
+    private async Task Continue(string name, Key key, CancellationToken cancel)
+    {
+        var record = await _store.Read(name).ConfigureAwait(false);
+        if (record is { Result: null })
+        {
+            // The new version stops the writes of every earlier attempt, and storing the result stops this one's.
+            var attempt = new TransferAttempt(service, await _store.Write(record).ConfigureAwait(false), cancel);
+            if (await Attempt(attempt).ConfigureAwait(false) is not { } result) return;
+            record = await _store.Write(attempt.Record with { Result = result }).ConfigureAwait(false);
+
+            // The errors of items quote their values, which do not belong in a log.
+            if (result.Code is { } code)
+                service.Warn($"The {name} of the table {record.Table} has failed with {code}. "
+                    + (code == ImportRun.InvalidItems ? "DescribeImport lists the first errors." : result.Message));
+        }
+
+        await Release(name, key, keepsTable: record?.Result!.KeepsTable == true).ConfigureAwait(false);
+        if (record is { EndedAt: null })
+            await _store.Write(record with { EndedAt = service.Time.GetUtcNow() }).ConfigureAwait(false);
+        await _store.End(name, cancel).ConfigureAwait(false);
+        service.Jobs.Wake();
+    }
+
+    // Returns null while an export waits for its backup.
+    private async Task<TransferResult?> Attempt(TransferAttempt attempt)
+    {
+        var isImport = attempt.Record.Kind == TransferRecord.Import;
+        try
+        {
+            var target = await attempt.ReadTarget().ConfigureAwait(false);
+            return isImport
+                ? await new ImportRun(attempt, target).Run().ConfigureAwait(false)
+                : await new ExportRun(attempt, target).Run().ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error)
+        {
+            var now = service.Time.GetUtcNow();
+            var since = attempt.Record.FailingSince ?? now;
+            if (error.Fault != ObjectFault.Unavailable || now - since >= GiveUpAfter)
+                return TransferResult.Failed(CodeOf(error.Fault), error.Message);
+            await _store.Write(attempt.Record with { FailingSince = since }).ConfigureAwait(false);
+            throw;
+        }
+        catch (Exception error) when (error is TaskAbandonedException or InvalidDataException)
+        {
+            return isImport && await attempt.FindTarget().ConfigureAwait(false) is null
+                ? new TransferResult("CANCELLED")
+                : TransferResult.Failed(InternalError, error.Message);
+        }
+    }
+
+    private async Task Release(string name, Key key, bool keepsTable)
+    {
+        // A copy that starts again changes the backup's id, and the change is then repeated.
+        while (await service.Catalog.Read(key).ConfigureAwait(false) is { IsDeleting: false } target
+            && target.Transfer?.Name == name)
+        {
+            await service.Catalog.TryChange(target, current => current switch
+            {
+                { Transfer: null } or { IsDeleting: true } => current,
+                { Archived: { } entry } =>
+                    current with { Archived = entry with { IsDiscarded = true }, Filling = null, Transfer = null },
+                _ when keepsTable => current with { Filling = null, Transfer = null },
+                _ => current with { IsDeleting = true },
+            }).ConfigureAwait(false);
+            if (target is { Archived: not null, Filling: { } job })
+                await CopySource.Release(service.Catalog, job).ConfigureAwait(false);
+        }
+    }
+}
