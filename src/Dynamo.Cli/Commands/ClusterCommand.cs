@@ -26,6 +26,7 @@ internal static class ClusterCommand
           dynamo cluster plan                   show what the staged changes would move
           dynamo cluster commit --wait          apply them, and wait until every node uses the new ring
           dynamo cluster clear                  discard the staged changes
+          dynamo cluster grow node4 node5       stage, commit and wait in one repeatable step; see also shrink
 
         Exit codes:
           0  success
@@ -49,6 +50,8 @@ internal static class ClusterCommand
         ClusterPlanCommand.Create(session),
         ClusterCommitCommand.Create(session),
         ClusterStaging.Clear(session),
+        ClusterResize.Grow(session),
+        ClusterResize.Shrink(session),
     };
 }
 
@@ -234,7 +237,7 @@ internal static class ClusterCommitCommand
         });
 
     /// <summary>Non-interactive progress output: one line whenever a node reaches a new step.</summary>
-    private sealed class StepPrinter(Terminal terminal)
+    internal sealed class StepPrinter(Terminal terminal)
     {
         private readonly Dictionary<string, string> _last = [];
 
