@@ -4,26 +4,33 @@
 #   docker run -d --name node1 --stop-timeout 45 -p 127.0.0.1:8098:8098 -v node1:/var/lib/dynamo \
 #     -e HTTP_HOST='*' -e DYNAMO_HTTP_TOKEN=SECRET dynamo
 #
-# This starts a single-node cluster. For more nodes, mount a configuration at /etc/dynamo/node.conf whose members use
-# host names that the containers can resolve. See config/kubernetes.yaml for an example.
+# This starts a single-node cluster; config/compose.yaml has three nodes. Add --platform linux/arm64 to cross-build.
+#
+# Dynamo.Client uses port 9001, which the token does not protect. Like HTTP, it is opened on request:
+#
+#   docker run -d -p 127.0.0.1:9001:9001 -e REMOTE_BIND_HOST=0.0.0.0 dynamo
 #
 # For a local DynamoDB endpoint that accepts any credentials:
 #
 #   docker run -d -p 127.0.0.1:8000:8000 -e HTTP_HOST='*' -e DYNAMODB_PORT=8000 dynamo
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+ARG TARGETARCH
 WORKDIR /source
 COPY . .
 # Precompiled code lets a restarted node serve without first waiting for the JIT compiler.
-ARG PUBLISH="--use-current-runtime --no-self-contained -p:PublishReadyToRun=true -p:PackAsTool=false"
+ARG PUBLISH="--arch $TARGETARCH --no-self-contained -p:PublishReadyToRun=true -p:PackAsTool=false"
 RUN dotnet publish src/Dynamo.Node -c Release -o /app $PUBLISH \
-  && dotnet publish src/Dynamo.Cli -c Release -o /app $PUBLISH
+  && dotnet publish src/Dynamo.Cli -c Release -o /app $PUBLISH \
+  && mkdir -p /volume/dynamo
 
+# This stage runs no command, so a cross-build needs no emulator.
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 WORKDIR /app
 COPY --from=build /app .
 COPY config/healthcheck.sh .
 COPY config/node.conf /etc/dynamo/node.conf
-RUN mkdir -p /var/lib/dynamo && chown 1654:1654 /var/lib/dynamo
+COPY --from=build --chown=1654:1654 /volume/ /var/lib/
+ENV PATH=/app:$PATH
 
 # The base image's "app" user. The ID is numeric so that Kubernetes can verify runAsNonRoot.
 USER 1654

@@ -1,63 +1,24 @@
-# A three-node cluster on Kubernetes with TLS and a token. The pods meet the restricted Pod Security Standard.
+# A three-node cluster with TLS and a token, generated from the Helm chart by config/helm/manifests.
+# docs/operations/kubernetes.md explains how to create its secret and how to scale it. Build the image with:
 #
-# Build the image in a checkout of the source repository: docker build -f config/Dockerfile -t dynamo:0.8.0 .
-# Load it into a local cluster ('kind load docker-image dynamo:0.8.0', 'minikube image load dynamo:0.8.0'), or push it
-# to a registry and set its name below. Then create the secret. The directory also gets the CA's private key, ca.pfx,
-# so keep it private and outside the checkout. This certificate covers 16 pods, the client services and localhost:
-#
-#   dynamo certificates create --dir "$HOME/dynamo-certificates" --host dynamo-http --host dynamo-tables \
-#     $(printf -- '--host dynamo-%d.dynamo ' {0..15})
-#   kubectl create secret generic dynamo --from-literal=key=$(openssl rand -hex 32) --from-literal=token=$(openssl rand -hex 16) \
-#     --from-file="$HOME/dynamo-certificates/node.pfx" --from-file="$HOME/dynamo-certificates/ca.crt"
-#   kubectl apply -f config/kubernetes.yaml
-#   kubectl exec dynamo-0 -- dotnet dynamo.dll status
-#
-# Every entry of the secret can be rotated without a restart. Follow docs/operations/security.md and apply each step with
-# 'kubectl create secret ... --dry-run=client -o yaml | kubectl apply -f -'. The pods see a change within a minute or two.
-#
-# Clients connect to https://dynamo-http:8098 and trust ca.crt. The DynamoDB endpoint is https://dynamo-http:8000. Its access
-# key has the ID "admin" and the token as its secret; add keys with fewer permissions for applications.
-# A pod that is cut off from the others stays in this service, because it can still serve ordinary buckets. To keep
-# DynamoDB calls away from it, see docs/operations/load-balancing.md#kubernetes.
-#
-# A pod becomes ready only once its node has its data, so rolling updates and evictions wait for it. A pod that is told to
-# stop first waits up to ten minutes until the others can do without it. See docs/operations/running.md#kubernetes.
-#
-# A pod's name is its permanent node name, and its volume holds that node's data directory. The first three pods are the
-# initial members and always stay in the member list.
-#   Scale up:   'kubectl scale statefulset dynamo --replicas=4', then 'dynamo cluster join dynamo-3' and commit.
-#   Scale down: 'dynamo cluster leave dynamo-3', commit, wait until 'dynamo cluster status' no longer lists it, then scale.
-apiVersion: v1
-kind: Service
+#   docker build -f config/Dockerfile -t dynamo:0.8.0 .
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
 metadata:
   name: dynamo
-  labels: { app: dynamo }
 spec:
-  # Headless, so each pod has a DNS name. Nodes must find each other before they are ready, so publish those pods too.
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: { app: dynamo }
-  ports:
-    - { name: http, port: 8098 }
-    - { name: remote, port: 9001 }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: dynamo-http
-  labels: { app: dynamo }
-spec:
-  # For clients: any ready node can serve any request.
-  selector: { app: dynamo }
-  ports:
-    - { name: http, port: 8098, targetPort: http }
-    - { name: dynamodb, port: 8000, targetPort: dynamodb }
+  # Evict one pod at a time: with N=3 and R=W=2, every key stays readable and writable.
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: dynamo }
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: dynamo
 data:
+  layout: "256 partitions and the zones []"
   node.conf: |
     dynamo {
       cluster {
@@ -96,15 +57,43 @@ data:
       storage.folder = "/var/lib/dynamo/data"
     }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+apiVersion: v1
+kind: Service
 metadata:
   name: dynamo
+  labels: { app: dynamo }
 spec:
-  # Evict one pod at a time: with N=3 and R=W=2, every key stays readable and writable.
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: dynamo }
+  # Headless, so each pod has a DNS name. Nodes must find each other before they are ready, so publish those pods too.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: dynamo }
+  ports:
+    - { name: http, port: 8098 }
+    - { name: remote, port: 9001 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dynamo-http
+  labels: { app: dynamo }
+spec:
+  # For clients: any ready node can serve any request.
+  selector: { app: dynamo }
+  ports:
+    - { name: http, port: 8098, targetPort: http }
+    - { name: dynamodb, port: 8000, targetPort: dynamodb }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: dynamo-ready
+  labels: { app: dynamo }
+spec:
+  # This name resolves only while some pod is ready and not terminating, which preStop checks.
+  clusterIP: None
+  selector: { app: dynamo }
+  ports:
+    - { name: remote, port: 9001 }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -120,14 +109,11 @@ spec:
   template:
     metadata:
       labels: { app: dynamo }
+      annotations:
+        checksum/config: "d9cf788790f2621701576c698932d306905007b570db230e1bbab3893266540d"
     spec:
       # Must exceed shutdown-delay and drain-timeout, plus the longest time that preStop takes.
-      terminationGracePeriodSeconds: 660
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1654
-        fsGroup: 1654
-        seccompProfile: { type: RuntimeDefault }
+      terminationGracePeriodSeconds: 690
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -136,21 +122,42 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: { app: dynamo }
+      automountServiceAccountToken: false
+      # Service links would define variables that start with DYNAMO_.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      volumes:
+        - name: tls
+          secret: { secretName: dynamo, defaultMode: 0440 }
+        - name: tmp
+          emptyDir: {}
+        - name: config
+          configMap: { name: dynamo }
+        - name: maintenance
+          configMap: { name: dynamo-maintenance, optional: true }
       containers:
         - name: dynamo
-          image: dynamo:0.8.0
-          imagePullPolicy: IfNotPresent
           # Nodes beyond the initial members must set their own address; initial members must not.
           # Newer settings are not in the ConfigMap, which pods of earlier versions still read during an upgrade.
           command: ["bash", "-c"]
           args:
             - |
+              trap exit TERM
+              hold=/etc/dynamo-maintenance/$POD_NAME
+              if [ -e "$hold" ]; then echo "$POD_NAME is held by the ConfigMap dynamo-maintenance."; fi
+              while [ -e "$hold" ]; do sleep 1; done
               ordinal=${POD_NAME##*-}
               if [ "$ordinal" -ge 3 ]; then set -- -D "dynamo.node.address=$POD_NAME.dynamo:9001"; fi
               exec dotnet Dynamo.Node.dll --config /etc/dynamo/node.conf "$@" \
                 -D 'dynamo.remote.tls.ca-file=/etc/dynamo-tls/ca.crt' \
+                -D 'dynamo.http.shutdown-delay=10s' \
                 -D 'dynamo.dynamodb.port=8000' \
-                -D 'dynamo.dynamodb.access-keys=[{ id = admin, secret-file = "/etc/dynamo-tls/token", may = administer }]'
+                -D 'dynamo.dynamodb.access-keys=[{"id":"admin","may":"administer","secret-file":"/etc/dynamo-tls/token"}]'
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -165,7 +172,7 @@ spec:
           # This is a startup probe because it must hold only once: as a readiness probe, it would take serving pods out
           # of the service. It needs a majority of the pods, not all. Refilling can take days and must not be killed.
           startupProbe:
-            exec: { command: ["dotnet", "dynamo.dll", "wait", "has-data", "--timeout", "60"] }
+            exec: { command: ["dynamo", "wait", "has-data", "--timeout", "60"] }
             periodSeconds: 2
             timeoutSeconds: 90
             failureThreshold: 1000000
@@ -176,40 +183,44 @@ spec:
             failureThreshold: 6
             # A node that does not respond is not worth waiting for in preStop.
             terminationGracePeriodSeconds: 30
-          # If you use only tables and consistent buckets, set "port: dynamodb" to take isolated pods out of the service.
+          # It must fail well within shutdown-delay, for which a leaving node keeps serving.
           readinessProbe:
             httpGet: { path: /health/ready, port: http, scheme: HTTPS }
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 3
+            failureThreshold: 2
           lifecycle:
             preStop:
-              # The node keeps serving its peers meanwhile. The sleep gives the services time to stop routing to this pod.
+              # Waiting is pointless if the node is not running (exit code 3), or if no pod is left to serve clients.
+              # The lookup of the API server tells the latter from an outage of DNS.
               exec:
                 command:
                   - bash
                   - -c
-                  - dotnet dynamo.dll wait safe-to-stop "$POD_NAME" --allow-downtime --timeout 600; sleep 5
+                  - |
+                    until dynamo wait safe-to-stop "$POD_NAME" --allow-downtime --timeout 5; do
+                      if [ $? = 3 ] || [ $SECONDS -ge 600 ]; then break; fi
+                      if ! getent hosts dynamo-ready && getent hosts kubernetes.default; then break; fi
+                      sleep 1
+                    done
           resources:
-            requests: { cpu: "1", memory: 1Gi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+              memory: 4Gi
+          image: dynamo:0.8.0
+          imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: ["ALL"] }
           volumeMounts:
-            - { name: data, mountPath: /var/lib/dynamo }
-            - { name: config, mountPath: /etc/dynamo }
             - { name: tls, mountPath: /etc/dynamo-tls, readOnly: true }
             - { name: tmp, mountPath: /tmp }
-      volumes:
-        - name: config
-          configMap: { name: dynamo }
-        - name: tls
-          secret:
-            secretName: dynamo
-            defaultMode: 0440
-        - name: tmp
-          emptyDir: {}
+            - { name: data, mountPath: /var/lib/dynamo }
+            - { name: config, mountPath: /etc/dynamo }
+            - { name: maintenance, mountPath: /etc/dynamo-maintenance }
   volumeClaimTemplates:
     - metadata:
         name: data

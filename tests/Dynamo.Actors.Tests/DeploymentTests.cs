@@ -18,11 +18,11 @@ public sealed partial class DeploymentTests
         var before = Environment.GetEnvironmentVariable("POD_NAME");
         try
         {
-            // Recreate the secret as the command at the top of kubernetes.yaml does.
+            // Recreate the secret as the documented command does.
             File.WriteAllText(file, Config().Replace("/etc/dynamo-tls", folder.Replace('\\', '/'), StringComparison.Ordinal));
             foreach (var secret in (string[])["key", "token"])
             {
-                Assert.Contains($"--from-literal={secret}=", Yaml);
+                Assert.Contains($"--from-literal={secret}=", Read("../docs/operations/kubernetes.md"));
                 File.WriteAllText(Path.Combine(folder, secret), secret);
             }
 
@@ -38,13 +38,17 @@ public sealed partial class DeploymentTests
             Assert.True(config.Akka.TlsVerifiesCallers && config.HttpCertificate is not null);
             Assert.StartsWith("/var/lib/dynamo/", config.Storage!.Folder);
             Assert.Equal(3, Regex.Count(Yaml, "(port|containerPort): 8098"));
-            Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 9001"));
+            Assert.Equal(3, Regex.Count(Yaml, "(port|containerPort): 9001"));
             var arguments = Regex.Matches(Yaml, "-D '(.+)'")
                 .Select(match => match.Groups[1].Value.Replace("/etc/dynamo-tls", folder.Replace('\\', '/')));
             var started = NodeConfig.Load(file, arguments);
             Assert.Equal(("ca.crt", ""), (Path.GetFileName(started.Akka.TlsCaFile), started.Exposure()));
             Assert.Equal((8000, "admin"), (started.DynamoDbPort, Assert.Single(started.DynamoDbAccessKeys).Id));
             Assert.Equal(2, Regex.Count(Yaml, "(port|containerPort): 8000"));
+            // A leaving node must be out of the service before it rejects requests.
+            var probe = Regex.Match(Yaml, @"(?s)readinessProbe.+?periodSeconds: (\d+).+?Threshold: (\d+)").Groups;
+            var detection = TimeSpan.FromSeconds(int.Parse(probe[1].Value) * int.Parse(probe[2].Value));
+            Assert.True(started.HttpShutdownDelay >= detection + TimeSpan.FromSeconds(5));
             // A fourth pod is not an initial member, so it has to specify its own address.
             Environment.SetEnvironmentVariable("POD_NAME", "dynamo-3");
             Assert.Contains("-D \"dynamo.node.address=$POD_NAME.dynamo:9001\"", Yaml);
@@ -72,6 +76,28 @@ public sealed partial class DeploymentTests
         {
             Assert.Contains($"dotnet publish {project} -c Release", docker);
             Assert.True(Directory.Exists(Path.Combine(Root(), project)));
+        }
+    }
+
+    [Fact]
+    public void A_Compose_node_listens_on_all_interfaces_and_advertises_its_service_name()
+    {
+        var compose = Read("compose.yaml");
+        var file = Path.GetTempFileName();
+        try
+        {
+            // The variables are substituted here, because the environment is shared with other tests.
+            File.WriteAllText(file, Regex.Replace(Read("node.conf"), @"\$\{\?(\w+)\}", variable =>
+                Regex.Match(compose, $"{variable.Groups[1].Value}: (\\S+)") is { Success: true } set
+                    ? set.Groups[1].Value
+                    : variable.Value));
+            var config = NodeConfig.Load(file, [Regex.Match(compose, "dynamo.cluster.members=.+").Value]);
+            Assert.Equal(("node1", 9001, "0.0.0.0"), (config.Akka.Host, config.Akka.Port, config.Akka.BindHost));
+            Assert.Equal(("*", 8000, 3), (config.HttpHost, config.DynamoDbPort, config.Node.Founding.Members.Length));
+        }
+        finally
+        {
+            File.Delete(file);
         }
     }
 

@@ -14,8 +14,8 @@ public sealed class KubernetesHookTests
     public async Task While_a_pod_is_down_another_may_become_ready_but_may_not_stop()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 8, HttpPort = 0 });
-        var startup = Arguments(@"startupProbe:\s+exec: \{ command: \[""dotnet"", ""dynamo.dll"", (.+)\]");
-        var preStop = Arguments("- dotnet dynamo.dll (.+) --timeout");
+        var startup = Arguments(@"startupProbe:\s+exec: \{ command: \[""dynamo"", (.+)\]");
+        var preStop = Arguments("until dynamo (.+) --timeout");
         Assert.Equal(0, await Run([.. preStop, "--timeout", "120"]));
 
         cluster.Kill("node3");
@@ -29,7 +29,7 @@ public sealed class KubernetesHookTests
     public void The_grace_period_outlasts_the_wait()
     {
         var grace = int.Parse(Arguments(@"terminationGracePeriodSeconds: (\d+)")[0]);
-        var wait = int.Parse(Arguments(@"safe-to-stop .+ --timeout (\d+)")[0]);
+        var wait = int.Parse(Arguments(@"SECONDS -ge (\d+)")[0]);
         Assert.InRange(grace - wait, 45, int.MaxValue);
     }
 
