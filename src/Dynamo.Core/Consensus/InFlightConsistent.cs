@@ -62,7 +62,8 @@ internal sealed class InFlightConsistent : InFlightCalls
         };
         Result = Node.Decode(_key, write.Context, ref _operation);
         if (Result is not null) return;
-        if (_key.Bucket == TableType.CatalogBucket && _operation.Condition == WriteCondition.Unchanged)
+        if (_key.Bucket == TableType.CatalogBucket && _operation.Condition == WriteCondition.Unchanged
+            && !write.KeepsCaches)
             new StampUpdate(this, Encoding.UTF8.GetString(_key.SortKey), _operation.Version, OnStamped).Start();
         else Write();
     }

@@ -9,6 +9,9 @@ public abstract record ClientRequest
 
     /// <summary>Whether the request may write to the <see cref="TableType"/>. It is never serialized.</summary>
     internal bool MayWriteTables { get; init; }
+
+    /// <summary>Whether caches may keep the table definition that the request replaces. Never serialized.</summary>
+    internal bool KeepsCaches { get; init; }
 }
 
 /// <summary>A request to read a key.</summary>

@@ -1,9 +1,34 @@
 namespace Dynamo.DynamoDb;
 
-// The reads that fill and renew the caches of definitions.
+// The reads that fill and renew the caches of definitions, and the writes that outdate them.
 internal sealed partial class Catalog
 {
+    // Together with the write's own timeout, it stays within the 30 seconds for which some SDKs wait.
+    private static readonly TimeSpan MaxWaitForStamp = TimeSpan.FromSeconds(20);
+
+    private readonly TaskSlots _stampWriter = new(1);
+
     private Key StampKey => field ??= CatalogStamp.KeyIn(_node.Ring);
+
+    // Only the tags that start with "dynamo:" have a meaning here, so nothing reads the others from a cache.
+    private static bool DiffersOnlyInUserTags(TableDefinition old, TableDefinition changed) =>
+        old.Tags.Except(changed.Tags).Concat(changed.Tags.Except(old.Tags))
+            .All(static tag => !tag.Key.StartsWith("dynamo:", StringComparison.Ordinal))
+        && TableCodec.Encode(changed with { Tags = old.Tags }).Equals(TableCodec.Encode(old));
+
+    // Of all concurrent swaps of the stamp only one succeeds, so without turns the work grows with their square.
+    private async Task<Outcome> ExecuteInTurn(ConsistentWriteRequest request)
+    {
+        var (queuedAt, outcome) = (_clock.GetTimestamp(), (Outcome?)null);
+        await _stampWriter.Run(Write, CancellationToken.None).ConfigureAwait(false);
+        return outcome ?? throw ApiException.Throttling("Too many tables are being changed at once. Retry later.");
+
+        async Task Write()
+        {
+            if (_clock.GetElapsedTime(queuedAt) < MaxWaitForStamp)
+                outcome = await _node.Execute(request).ConfigureAwait(false);
+        }
+    }
 
     private long InvalidationsOf(string name) => _node.TableMailbox()?.StampOf(name) ?? 0;
 

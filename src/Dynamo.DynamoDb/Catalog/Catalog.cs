@@ -178,8 +178,9 @@ internal sealed partial class Catalog
             var changed = change(entry.Table).Following(entry.Table, _clock.GetUtcNow());
             AssertSuccessor(entry.Table, changed);
             var value = TableCodec.Encode(changed);
+            var keepsCaches = DiffersOnlyInUserTags(entry.Table, changed);
             if (!value.Equals(entry.Found.Siblings[0].Value)
-                && !await TryWrite(key, entry.Found, value).ConfigureAwait(false)) continue;
+                && !await TryWrite(key, entry.Found, value, keepsCaches).ConfigureAwait(false)) continue;
             Forget(changed.Name);
             return changed;
         }
@@ -226,14 +227,16 @@ internal sealed partial class Catalog
     }
 
     // A null expected state means that the key must be absent, and a null value deletes it.
-    private async Task<bool> TryWrite(Key key, Found? expected, Value? value)
+    private async Task<bool> TryWrite(Key key, Found? expected, Value? value, bool keepsCaches = false)
     {
         var request = new ConsistentWriteRequest(key, value, WriteCondition.Unchanged, PutOptions.None)
         {
             Context = expected?.Context ?? default,
             MayWriteTables = true,
+            KeepsCaches = keepsCaches,
         };
-        return await _node.Execute(request).ConfigureAwait(false) switch
+        var isStamped = expected is not null && !keepsCaches && key.Bucket == TableType.CatalogBucket;
+        return await (isStamped ? ExecuteInTurn(request) : _node.Execute(request)).ConfigureAwait(false) switch
         {
             Stored => true,
             ConditionFailed => false,
