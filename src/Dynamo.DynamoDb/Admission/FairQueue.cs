@@ -14,6 +14,9 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     // A larger call takes longer, so it counts towards the limit for longer.
     private const int CostPerLease = 24;
 
+    // A table whose pages delay others rests for this multiple of each page's time.
+    private const int RestRatio = 3;
+
     // A new process compiles its code for about this long.
     private static readonly TimeSpan DisruptionTime = TimeSpan.FromSeconds(45);
 
@@ -31,6 +34,8 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
 
     private TimeSpan BurstWait => settings.RequestTimeout / 2;
 
+    private TimeSpan MaxRest => settings.ReplicaTimeout * 2;
+
     /// <summary>Notes that a node has failed or started, so that a queue is likely to drain by itself.</summary>
     public void OnDisruption(TimeSpan now) => _disruptedUntil = now + DisruptionTime;
 
@@ -39,11 +44,10 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     {
         Advance(now);
         if (!_tables.TryGetValue(name, out var table)) _tables.Add(name, table = new TableQueue());
-        if (_lastUsed is { } other && other != table) _sharedUntil = other.UsedAt + BurstWait;
-        _lastUsed = table;
-        table.UsedAt = now;
+        OnUsed(table, now);
         var ticket = new Ticket(table, cost, now);
-        if (table.Waiting.Count == 0 && Fits(ticket, now))
+        var passesPages = !ticket.IsPage && now < table.RestsUntil + MaxRest;
+        if ((table.Waiting.Count == 0 || passesPages) && Fits(ticket, now))
         {
             Start(ticket, now);
         }
@@ -71,8 +75,10 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     public void Leave(Ticket ticket, bool hasSucceeded, TimeSpan distance, TimeSpan now)
     {
         Release(ticket);
-        if (ticket.PageCost is { } cost) ticket.Table.PageCost += (cost - ticket.Table.PageCost) / 4;
-        if (hasSucceeded) _limit.OnCompleted(ticket.Cost, now - ticket.Since - distance, _cost + ticket.Cost, now);
+        var (table, took) = (ticket.Table, now - ticket.Since - distance);
+        if (ticket.PageCost is { } cost) table.PageCost = ((3 * (table.PageCost ?? cost)) + cost) / 4;
+        if (hasSucceeded) _limit.OnCompleted(ticket.Cost, took, _cost + ticket.Cost, now);
+        if (hasSucceeded && took > settings.QueueTarget) OnSlow(ticket, took, now);
         Advance(now);
     }
 
@@ -86,6 +92,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
         while (NextToStart(now) is { } next)
         {
             Dequeue(next);
+            OnUsed(next.Table, now);
             Start(next, now);
         }
 
@@ -97,6 +104,23 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
 
     /// <summary>Returns a ticket whose wait has ended, or null.</summary>
     public Ticket? TakeDecided() => _decided.TryDequeue(out var ticket) ? ticket : null;
+
+    // A table whose calls leave its queue is in use even if no new ones arrive.
+    private void OnUsed(TableQueue table, TimeSpan now)
+    {
+        if (_lastUsed is { } other && other != table) _sharedUntil = other.UsedAt + BurstWait;
+        _lastUsed = table;
+        table.UsedAt = now;
+    }
+
+    // The limit cannot go below one page for each node, and those can keep a small cluster's CPUs busy.
+    private void OnSlow(Ticket ticket, TimeSpan took, TimeSpan now)
+    {
+        var table = ticket.Table;
+        if (ticket.PageCost is not >= CallCost.MaxOfPage / 2) table.DelayedUntil = now + BurstWait;
+        else if (table.Waiting.Count > 0 && _tables.Values.Any(other => other != table && now < other.DelayedUntil))
+            table.RestsUntil = now + (took * RestRatio < MaxRest ? took * RestRatio : MaxRest);
+    }
 
     private void ThrottleOverdue(TableQueue table, TimeSpan now)
     {
@@ -127,6 +151,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     private bool Fits(Ticket ticket, TimeSpan now)
     {
         var (table, cost, limit) = (ticket.Table, CostOf(ticket), _limit.Value);
+        if (ticket.IsPage && now < table.RestsUntil) return false;
         if (table.Cost == 0) return true;
         if (now >= _sharedUntil) return _cost + cost <= limit * FactorOf(table, now);
 

@@ -5,8 +5,13 @@ namespace Dynamo.DynamoDb;
 /// <param name="time">The clock.</param>
 /// <param name="settings">The node's settings.</param>
 /// <param name="maxCalls">The most calls that the endpoint serves at once.</param>
-internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSettings settings, int maxCalls)
+/// <param name="memoryBytes">The memory that the process may use.</param>
+internal sealed class TableAdmission(
+    INodePort node, TimeProvider time, NodeSettings settings, int maxCalls, long memoryBytes = long.MaxValue)
 {
+    // An item in flight has several copies, and the node is also a voter for the calls of other nodes.
+    private const int MemoryShares = 24;
+
     // A conditional write takes a read, a prepare and an accept.
     private const int RoundTrips = 3;
     private const int MaxCostOfSmallCall = 4;
@@ -27,6 +32,12 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
 
     // A write queues in both of its phases.
     public Headroom Headroom { get; } = new(time, 2 * settings.QueueTarget);
+
+    /// <summary>The budget for the items that calls read or write, and for their responses.</summary>
+    public ByteBudget ItemBytes { get; } = new(memoryBytes / MemoryShares, time);
+
+    /// <summary>The budget for request bodies. It is separate, because calls hold those while they wait.</summary>
+    public ByteBudget BodyBytes { get; } = new(2 * (memoryBytes / MemoryShares), time);
 
     private TimeSpan Now => time.GetElapsedTime(_startedAt);
 
@@ -57,6 +68,14 @@ internal sealed class TableAdmission(INodePort node, TimeProvider time, NodeSett
         if (ticket.State == TicketState.Admitted) return ticket;
         node.Telemetry()?.RecordThrottled(table);
         return null;
+    }
+
+    /// <summary>Waits for room in <see cref="ItemBytes"/>. Returns false if the call is throttled.</summary>
+    public async ValueTask<bool> Reserve(string table, long bytes)
+    {
+        if (await ItemBytes.Reserve(bytes, settings.RequestTimeout / 5).ConfigureAwait(false)) return true;
+        node.Telemetry()?.RecordThrottled(table);
+        return false;
     }
 
     /// <summary>Ends an admitted call.</summary>

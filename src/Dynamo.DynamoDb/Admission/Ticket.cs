@@ -12,8 +12,10 @@ internal sealed class Ticket(TableQueue table, int cost, TimeSpan arrivedAt)
     /// <summary>The time of the call's arrival while it waits, and afterwards that of its admission.</summary>
     public TimeSpan Since { get; set; } = arrivedAt;
 
+    public bool IsPage => cost == CallCost.Page;
+
     /// <summary>The expected cost.</summary>
-    public int Estimate => cost == CallCost.Page ? (int)Math.Round(table.PageCost) : cost;
+    public int Estimate => IsPage ? (int)Math.Round(table.PageCost ?? CallCost.MaxOfPage) : cost;
 
     /// <summary>The cost that counts towards the limit while the call runs.</summary>
     public int Cost { get; set; }
@@ -43,8 +45,14 @@ internal sealed class TableQueue
     /// <summary>The total cost of the running calls.</summary>
     public int Cost { get; set; }
 
-    /// <summary>The moving average of the cost of a page.</summary>
-    public double PageCost { get; set; } = 16;
+    /// <summary>The moving average of the cost of a page, or null before the first.</summary>
+    public double? PageCost { get; set; }
+
+    /// <summary>The time until which other tables' pages yield, because a call of this one was slow.</summary>
+    public TimeSpan DelayedUntil { get; set; }
+
+    /// <summary>The time before which no page starts, or null if pages have never had to yield.</summary>
+    public TimeSpan? RestsUntil { get; set; }
 
     public TimeSpan UsedAt { get; set; }
 

@@ -28,7 +28,7 @@ internal sealed class ApiCall(DynamoDbService service, RequestReader request, Ut
 
     public JobRunner Jobs => service.Jobs;
 
-    public CallAdmission Admission { get; } = new(service.Admission, request.Usage);
+    public CallAdmission Admission { get; } = new(service.Admission, service.Items.Sizes, request.Usage);
 
     /// <inheritdoc cref="RequestReader.Usage"/>
     public CallUsage? Usage => request.Usage;

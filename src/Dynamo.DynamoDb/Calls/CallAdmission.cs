@@ -1,16 +1,21 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>The tickets of one call. An operation on items is admitted after validation, and before any work.</summary>
-internal sealed class CallAdmission(TableAdmission admission, CallUsage? usage = null)
+internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, CallUsage? usage = null)
 {
+    // These make up 1 MB if the items are small, and allow for an index's parallel reads if they are large.
+    private const int ItemsOfPage = 16;
+
     private readonly List<Ticket> _tickets = new(1);
+    private long _reserved;
 
     /// <summary>Waits for the call's turn on a table, and throws if it is throttled.</summary>
     public ValueTask Enter(TableDefinition table, int cost)
     {
         // Throwing is most of the cost of a rejection.
         var entering = admission.Enter(table.Name, cost);
-        return entering.IsCompletedSuccessfully ? Add(table, entering.Result) : AddLater(table, entering);
+        var items = cost == CallCost.Page ? ItemsOfPage : 1;
+        return entering.IsCompletedSuccessfully ? Add(table, items, entering.Result) : AddLater(table, items, entering);
     }
 
     /// <summary>Waits for the turn on the tables of a transaction's items, and throws if any is throttled.</summary>
@@ -24,7 +29,8 @@ internal sealed class CallAdmission(TableAdmission admission, CallUsage? usage =
         IEnumerable<(TableDefinition Table, int Cost)> items)
     {
         Dictionary<string, ApiException> rejections = [];
-        var costs = items.AggregateBy(static item => item.Table.Name, 0, static (sum, item) => sum + item.Cost);
+        var all = items.ToList();
+        var costs = all.AggregateBy(static item => item.Table.Name, 0, static (sum, item) => sum + item.Cost);
 
         // All calls enter in the same order, so that no two wait for each other.
         foreach (var (table, cost) in costs.OrderBy(static entry => entry.Key, StringComparer.Ordinal))
@@ -33,6 +39,10 @@ internal sealed class CallAdmission(TableAdmission admission, CallUsage? usage =
             else rejections[table] = TableAdmission.Rejection(table);
         }
 
+        // One reservation serves all tables, because calls that held a part could wait for each other.
+        all.RemoveAll(item => rejections.ContainsKey(item.Table.Name));
+        if (all is [var first, ..])
+            await Reserve(first.Table, all.Sum(item => sizes.Estimate(item.Table.Bucket))).ConfigureAwait(false);
         foreach (var (table, _) in rejections) usage?.OnThrottled(table);
         return rejections;
     }
@@ -47,17 +57,25 @@ internal sealed class CallAdmission(TableAdmission admission, CallUsage? usage =
     public async Task<Task> LeaveAfter(Task operation)
     {
         await operation.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        admission.ItemBytes.Release(_reserved);
         foreach (var ticket in _tickets) admission.Leave(ticket, operation.IsCompletedSuccessfully);
         return operation;
     }
 
-    private async ValueTask AddLater(TableDefinition table, ValueTask<Ticket?> entering) =>
-        await Add(table, await entering.ConfigureAwait(false)).ConfigureAwait(false);
+    private async ValueTask AddLater(TableDefinition table, int items, ValueTask<Ticket?> entering) =>
+        await Add(table, items, await entering.ConfigureAwait(false)).ConfigureAwait(false);
 
-    private ValueTask Add(TableDefinition table, Ticket? ticket)
+    private ValueTask Add(TableDefinition table, int items, Ticket? ticket)
     {
         if (ticket is null) return ValueTask.FromException(TableAdmission.Rejection(table.Name));
         _tickets.Add(ticket);
-        return ValueTask.CompletedTask;
+        return Reserve(table, items * sizes.Estimate(table.Bucket));
+    }
+
+    private async ValueTask Reserve(TableDefinition table, int bytes)
+    {
+        if (bytes <= ByteBudget.Negligible) return;
+        if (!await admission.Reserve(table.Name, bytes).ConfigureAwait(false)) throw ByteBudget.Rejection();
+        _reserved += bytes;
     }
 }

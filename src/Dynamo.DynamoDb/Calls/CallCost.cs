@@ -8,7 +8,9 @@ internal static class CallCost
     /// <summary>The placeholder for a page, whose cost is estimated from the table's recent pages.</summary>
     public const int Page = 0;
 
-    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10, MaxOfPage = 32;
+    public const int MaxOfPage = 32;
+
+    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10;
 
     /// <summary>Returns the cost of a write. Publishing its change takes about as much work again.</summary>
     public static int Of(ItemWrite write) =>

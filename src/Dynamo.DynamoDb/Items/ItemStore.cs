@@ -12,14 +12,23 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
 
     private readonly ItemQueue _queue = new(time);
 
+    public ItemSizes Sizes { get; } = new();
+
     /// <summary>Reads an item linearizably. Returns null if it does not exist.</summary>
-    public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(
-        await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false));
+    public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(Measured(
+        key, await node.Execute(new GetRequest(key, new GetOptions { Timeout = timeout })).ConfigureAwait(false)));
 
     /// <summary>Reads an item's key for a write, which may need its exact version.</summary>
-    public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(await node
+    public async Task<ItemRow> ReadRow(Key key, TimeSpan timeout, bool isExact) => ItemRow.Of(Measured(key, await node
         .Execute(new GetRequest(key, new GetOptions { Timeout = timeout }) { NamesTombstone = isExact })
-        .ConfigureAwait(false));
+        .ConfigureAwait(false)));
+
+    /// <summary>Notes the size of the item that a read has returned.</summary>
+    public Outcome Measured(Key key, Outcome read)
+    {
+        if (read is Found { Siblings: [{ Value: { } value }] }) Sizes.Observe(key.Bucket, value.Body.Length);
+        return read;
+    }
 
     /// <summary>Throws if a write has taken effect in a replica that may no longer pass it on.</summary>
     public static async ValueTask ConfirmReplica(ApiCall call, TableDefinition used)
@@ -45,6 +54,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     /// <param name="needsOldItem">Whether the result must have the old item even if the write does not need it.</param>
     public async Task<ItemChange> Apply(ApiCall call, ItemWrite write, bool needsOldItem)
     {
+        Sizes.Observe(write.Key.Bucket, write.Parameters.Attributes.Size);
         var pending = new PendingWrite(call, write, needsOldItem);
         var turn = await _queue.Enter(write.Key, TimeToWait(call), pending).ConfigureAwait(false);
         if (turn == Turn.TimedOut) throw OutOfTime();

@@ -45,7 +45,8 @@ internal static class TransactionOperations
         var read = new ReadTogetherRequest([.. keys]) { Timeout = call.Remaining, MaxBytes = MaxStoredBytes };
         var outcome = await call.Node.Execute(read).ConfigureAwait(false);
         if (outcome is not KeySnapshot snapshot) throw ApiException.From(outcome);
-        var items = snapshot.Values.Select(static value => StoredItem.From(value)?.Item).ToList();
+        var items = snapshot.Values.Zip(keys, (read, key) => StoredItem.From(call.Items.Measured(key, read))?.Item)
+            .ToList();
         RejectLarge(items);
 
         call.Response.WriteStartArray("Responses");
@@ -100,6 +101,7 @@ internal static class TransactionOperations
         var writes = Cancellation.ForEach(tables.Count, i => parameters[i].On(tables[i]));
         RejectDuplicates([.. writes.Select(static write => write.Key)]);
         foreach (var write in writes) call.Usage?.OnKey(write.Table, write.Key);
+        foreach (var write in writes) call.Items.Sizes.Observe(write.Key.Bucket, write.Parameters.Attributes.Size);
         await call.Admission.EnterAll(writes.Select(static write => (write.Table, CallCost.Of(write))))
             .ConfigureAwait(false);
         var token = tokenName is null ? null : new IdempotencyToken(call, tokenName);

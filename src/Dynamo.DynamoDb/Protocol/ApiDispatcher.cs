@@ -1,6 +1,5 @@
 using System.IO.Hashing;
 using System.Text.Json;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -77,6 +76,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         var operation = ApiOperations.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
         var telemetry = new CallTelemetry(service, http, operation);
         var requestId = $"{_requestIdPrefix}{Interlocked.Increment(ref _requests):X16}";
+        using var bodies = new CallBodies(http, service.Admission, MaxBodyBytes);
         using var response = new ResponseBody();
         var origin = new CallOrigin(http, requestId);
         byte[] body = [];
@@ -90,7 +90,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
             var signature = grant is null ? _authenticator.CheckHeaders(http.Request) : null;
             origin = origin.Claimed();
             Admit(inFlight);
-            body = await ReadBody(http.Request).ConfigureAwait(false);
+            body = await bodies.Receive().ConfigureAwait(false);
             var keys = signature is null ? null : _authenticator.Verify(signature, http.Request, body);
             origin = origin.Accepted(grant, keys);
             http.Features.Get<ConnectionLimiter.ConnectionSlot>()?.MarkActive();
@@ -132,7 +132,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         http.Response.Headers["x-amzn-RequestId"] = requestId;
         http.Response.Headers["x-amz-crc32"] = $"{Crc32.HashToUInt32(bytes.Span)}";
         telemetry.End(requestId, request?.OnlyTable ?? "", error);
-        await http.Response.BodyWriter.WriteAsync(bytes).ConfigureAwait(false);
+        await bodies.Send(bytes).ConfigureAwait(false);
     }
 
     // Load is shed before the body is read.
@@ -148,19 +148,6 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
     {
         if (service.Node.View() is not { } view) return null;
         lock (_isolation) return _isolation.Check(view, service.Time.GetElapsedTime(_startedAt));
-    }
-
-    private static async Task<byte[]> ReadBody(HttpRequest request)
-    {
-        try
-        {
-            return await BodyReader.Read(request, MaxBodyBytes, CancellationToken.None).ConfigureAwait(false)
-                ?? throw new ApiException("ValidationException", $"Request size exceeded {MaxBodyBytes} bytes", 413);
-        }
-        catch (Exception ex) when (ex is IOException or ConnectionAbortedException or OperationCanceledException)
-        {
-            throw ApiException.Serialization(BodyReader.TruncatedBodyMessage);
-        }
     }
 
     private ApiException Unexpected(Exception ex, ApiOperation? operation, string requestId)

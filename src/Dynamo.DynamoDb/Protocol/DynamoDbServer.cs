@@ -151,7 +151,8 @@ internal sealed class DynamoDbServer : ITableApi, IAsyncDisposable
             FreeDiskBytes = () => node.Reading().Store.FreeBytes,
             MaxValueBytes = settings.MaxValueBytes,
             PartitionIndexesFrom = settings.PartitionIndexesFrom,
-            Admission = new TableAdmission(node, http.Time, settings, http.MaxConcurrentRequests),
+            Admission = new TableAdmission(
+                node, http.Time, settings, http.MaxConcurrentRequests, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
         };
 
     private void StartSweep() => _ = _sweep.Value;

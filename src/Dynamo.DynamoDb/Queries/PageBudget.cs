@@ -12,6 +12,7 @@ internal sealed class PageBudget(
     private const int MinItemsOfSlowPage = 1000;
 
     private long _projectedBytes, _chargedBytes, _readBytes;
+    private int _largest;
 
     /// <summary>Whether the page needs attributes that its local index does not project.</summary>
     public bool FetchesFromTable { get; init; }
@@ -47,6 +48,7 @@ internal sealed class PageBudget(
         Evaluated++;
         call.Usage?.OnScanned();
         _readBytes += item.Size;
+        _largest = Math.Max(_largest, item.Size);
         _projectedBytes += projected.Size;
         if (FetchesFromTable) capacity.AddRead(target.Table, item.Size, isConsistent);
         return projected;
@@ -57,6 +59,7 @@ internal sealed class PageBudget(
     {
         capacity.AddRead(target.Table, _projectedBytes - _chargedBytes, isConsistent, target.Index);
         _chargedBytes = _projectedBytes;
+        call.Items.Sizes.Observe(target.Table.Bucket, _largest);
         call.Admission.OnPageRead(Evaluated, _readBytes);
     }
 }

@@ -42,10 +42,15 @@ internal static class BodyReader
 
     /// <summary>Returns the body, or null if it is longer than <paramref name="limit"/> bytes.</summary>
     /// <exception cref="BadHttpRequestException">The body is truncated or malformed.</exception>
-    public static async Task<byte[]?> Read(HttpRequest request, int limit, CancellationToken cancel)
+    public static Task<byte[]?> Read(HttpRequest request, int limit, CancellationToken cancel) =>
+        Read(request, limit, static _ => true, cancel);
+
+    /// <summary>Also returns null if <paramref name="mayGrowTo"/> rejects a new size of the buffer.</summary>
+    public static async Task<byte[]?> Read(
+        HttpRequest request, int limit, Func<int, bool> mayGrowTo, CancellationToken cancel)
     {
         if (request.ContentLength > limit) return null;
-        var body = await ReadAll(request, limit, cancel).ConfigureAwait(false);
+        var body = await ReadAll(request, limit, mayGrowTo, cancel).ConfigureAwait(false);
         if (body is not null) request.HttpContext.Features.Get<RequestLineInterceptor>()?.BodyEnded();
         return body;
     }
@@ -63,7 +68,8 @@ internal static class BodyReader
         return null;
     }
 
-    private static async Task<byte[]?> ReadAll(HttpRequest request, int limit, CancellationToken cancel)
+    private static async Task<byte[]?> ReadAll(
+        HttpRequest request, int limit, Func<int, bool> mayGrowTo, CancellationToken cancel)
     {
         var buffer = new byte[Math.Min(request.ContentLength ?? 4096, InitialBufferBytes)];
         var length = 0;
@@ -80,7 +86,14 @@ internal static class BodyReader
             if (needed > buffer.Length)
             {
                 var announced = request.ContentLength <= (long)needed * PreallocationFactor ? (int)request.ContentLength : 0;
-                var larger = GC.AllocateUninitializedArray<byte>(Math.Max(needed, announced > 0 ? announced : Math.Min(buffer.Length * 2, limit)));
+                var size = Math.Max(needed, announced > 0 ? announced : Math.Min(buffer.Length * 2, limit));
+                if (!mayGrowTo(size))
+                {
+                    request.BodyReader.AdvanceTo(read.Buffer.End);
+                    return null;
+                }
+
+                var larger = GC.AllocateUninitializedArray<byte>(size);
                 buffer.AsSpan(0, length).CopyTo(larger);
                 buffer = larger;
             }

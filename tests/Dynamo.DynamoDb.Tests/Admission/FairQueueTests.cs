@@ -5,6 +5,8 @@ namespace Dynamo.DynamoDb.Tests;
 /// <summary>Runs the queue before a first-come, first-served cluster that does one unit of work per ms.</summary>
 public class FairQueueTests
 {
+    private const int PageWork = 130;
+
     private readonly FairQueue _queue = new(NodeSettings.Standard, maxWaiting: 896);
     private readonly Dictionary<Ticket, Call> _calls = [];
     private readonly PriorityQueue<Ticket, int> _running = new();
@@ -65,6 +67,31 @@ public class FairQueueTests
     }
 
     [Fact]
+    public void Sixty_four_scanners_neither_stall_a_neighbour_nor_keep_the_cluster_busy()
+    {
+        Run(seconds: 1, () => Every(5, "quiet", cost: 1));
+        Run(seconds: 10, () =>
+        {
+            Every(5, "quiet", cost: 1);
+            for (var i = 0; i < 64 && _now % 5000 == 1000; i++) Send("scanned", CallCost.Page);
+        });
+        Run(seconds: 1, static () => { });
+
+        Assert.InRange(Calls("quiet").Max(static call => call.Took), 0, 300);
+        Assert.InRange(Calls("quiet").Count(static call => call is { IsServed: true, Took: < 50 }), 1400, 2200);
+        Assert.InRange(Calls("scanned").Count(static call => call.IsServed), 10, 128);
+    }
+
+    [Fact]
+    public void Scans_without_a_neighbour_run_back_to_back()
+    {
+        for (var i = 0; i < 20; i++) Send("scanned", CallCost.Page);
+        Run(seconds: 3, static () => { });
+
+        Assert.Equal(20, Calls("scanned").Count(static call => call is { IsServed: true, Took: <= 20 * PageWork }));
+    }
+
+    [Fact]
     public void Calls_that_hang_in_an_outage_throttle_no_others()
     {
         Run(seconds: 20, () =>
@@ -87,15 +114,17 @@ public class FairQueueTests
     private void Send(string table, int cost, bool hangs = false)
     {
         var ticket = _queue.Enter(table, cost, Now);
+        if (cost == CallCost.Page) ticket.PageCost = CallCost.OfPage(1000, 1 << 20);
         _calls[ticket] = new Call(table, _now, hangs);
         if (ticket.State != TicketState.Waiting) OnDecided(ticket);
     }
 
     private void OnDecided(Ticket ticket)
     {
+        var work = ticket.PageCost is null ? ticket.Estimate : PageWork;
         if (ticket.State == TicketState.Throttled) End(ticket, isServed: false);
         else if (!_calls[ticket].Hangs)
-            _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + ticket.Estimate);
+            _running.Enqueue(ticket, _busyUntil = Math.Max(_busyUntil, _now) + work);
     }
 
     private void End(Ticket ticket, bool isServed) =>

@@ -69,6 +69,8 @@ internal static class PressureScenarios
         await Scan(env.Nodes, env.WarmUp);
         for (var turn = 0; turn < env.Turns; turn++)
         {
+            // Within 20 seconds, the nodes forget what the pages cost.
+            await Task.Delay(TimeSpan.FromSeconds(2.1 * env.Seconds), cancel);
             var (before, scans) = (fleet.Processor, Scan(64, env.Seconds));
             var record = await load.Record(() => scans, cancel);
             await record.Save(env.Logs, BesideScans, cancel);
