@@ -7,7 +7,10 @@ using Dynamo.Telemetry;
 namespace Dynamo.Actors;
 
 /// <summary>The parent of a node's actors, <c>/user/dynamo</c>.</summary>
-/// <remarks>Once a second it checks the store's health, the cluster link and the cluster key file.</remarks>
+/// <remarks>
+/// Once a second it checks the store's health, the cluster link and the cluster key file. It stops the node if a child
+/// dies, or if any actor runs out of memory: that can interrupt any update of the state that the actors share.
+/// </remarks>
 internal sealed class DynamoRoot : UntypedActor, IWithTimers
 {
     public const string Name = "dynamo";
@@ -26,6 +29,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         RemoteCertificate.Report(Context.System, wiring.Telemetry);
         // The children survive a restart of this actor; see PreRestart.
         if (actors.Task.IsCompleted) return;
+        _ = NodeFailure.Of(Context.System).ContinueWith(
+            failure => ready.TrySetException(new DynamoStartException(failure.Result)), TaskScheduler.Default);
         try
         {
             wiring.Watches.Open();
@@ -37,7 +42,9 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
             actors.TrySetCanceled();
         }
 
-        if (wiring.Options.Link is { } link) Start("link-maker", () => new ConfiguredLinkActor(wiring, link));
+        // This actor stops when its work is done.
+        if (wiring.Options.Link is { } link)
+            Context.ActorOf(Props.Create(() => new ConfiguredLinkActor(wiring, link)), "link-maker");
         var gateway = Start("client", () => new ClientGateway(wiring), servesRequests: true);
         ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
         var commands = Start(CommandActor.Name, () => new CommandActor(wiring), servesRequests: true);
@@ -53,6 +60,7 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(CertificateRead));
+        Context.System.EventStream.Subscribe(Self, typeof(Akka.Event.Error));
         Timers.StartPeriodicTimer(nameof(CheckAll), CheckAll.Instance, CheckEvery);
     }
 
@@ -63,6 +71,10 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        if (message is Terminated dead) NodeFailure.OnTerminated(Context.System, _wiring, dead.ActorRef);
+        if (message is Akka.Event.Error error && error.Cause?.GetBaseException() is OutOfMemoryException)
+            NodeFailure.Report(
+                Context.System, _wiring, $"{error.LogSource} has run out of memory. Give the process more memory.");
         if (message is CertificateRead read)
             _wiring.LogReload(read.File, read.Fault, $"Akka.Remote loaded the certificate from {read.File}.");
         if (message is CertificateRead { Fault: "" }) RemoteCertificate.Report(Context.System, _wiring.Telemetry);
@@ -77,7 +89,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     {
         _wiring.Watches.Seal();
         _wiring.Log(
-            EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.", ("in_order", true));
+            EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.",
+            ("in_order", !NodeFailure.Of(Context.System).IsCompleted));
     }
 
     private static NodeActors StartActors(NodeWiring wiring, TaskCompletionSource ready) => new(
@@ -97,8 +110,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         Ring: Start("ring", () => new RingActor(wiring, ready)));
 
     private static IActorRef Start<T>(string name, Expression<Func<T>> create, bool servesRequests = false)
-        where T : ActorBase =>
-        Context.ActorOf(servesRequests ? OnRequestDispatcher(Props.Create(create)) : Props.Create(create), name);
+        where T : ActorBase => Context.Watch(
+            Context.ActorOf(servesRequests ? OnRequestDispatcher(Props.Create(create)) : Props.Create(create), name));
 
     private sealed class CheckAll : INoSerializationVerificationNeeded
     {

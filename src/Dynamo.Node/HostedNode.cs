@@ -68,7 +68,10 @@ public sealed class HostedNode : IAsyncDisposable
     public DynamoSystem Actors { get; private set; } = null!;
 
     /// <summary>Completes when the node is stopped or its actor system terminates.</summary>
-    /// <remarks>Fails with <see cref="StorageOpenException"/> if another process takes over the node's journal.</remarks>
+    /// <remarks>
+    /// Fails with <see cref="StorageOpenException"/> if another process takes over the node's journal, and with
+    /// <see cref="InvalidOperationException"/> if an essential actor dies or runs out of memory.
+    /// </remarks>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
     /// <summary>Starts a node. The task completes once the node is listening.</summary>
@@ -218,8 +221,9 @@ public sealed class HostedNode : IAsyncDisposable
     // Runs until the node stops. Whenever the actors request it (StartsOver), restarts them with an empty store.
     private async Task Supervise(NodePort port)
     {
-        while (await Task.WhenAny(_stop.Task, Actors.ActorSystem.WhenTerminated, Actors.StartsOver, _storage.Lost).ConfigureAwait(false)
-            == Actors.StartsOver)
+        while (await Task.WhenAny(
+            _stop.Task, Actors.ActorSystem.WhenTerminated, NodeFailure.Of(Actors.ActorSystem), Actors.StartsOver,
+            _storage.Lost).ConfigureAwait(false) == Actors.StartsOver)
         {
             // The HTTP server keeps running and reports "not ready" for the second or two that the restart takes.
             await StopActors().ConfigureAwait(false);
@@ -230,6 +234,8 @@ public sealed class HostedNode : IAsyncDisposable
             ConnectActorsToHttp();
         }
 
+        if (NodeFailure.Of(Actors.ActorSystem) is { IsCompleted: true } failure)
+            throw new NodeFailedException(await failure.ConfigureAwait(false));
         if (!_storage.Lost.IsCompleted) return;
         var reason = await _storage.Lost.ConfigureAwait(false);
         Actors.Say(new NodeEvent(EventLevel.Error, EventNames.StoreFailed, "dynamo.store", reason, ("node", Self)));

@@ -118,6 +118,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     /// <summary>Returns the reason why the node cannot serve requests, or "" if it can.</summary>
     public string WhyNotServing()
     {
+        if (NodeFailure.Of(_node.ActorSystem) is { IsCompleted: true } failure) return failure.Result;
         var view = _node.View;
         return NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error);
     }

@@ -7,7 +7,7 @@ using Dynamo.Platform;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
-const int clean = 0, failed = 1, invalidConfig = 2, portInUse = 3, folderUnusable = 4;
+const int clean = 0, failed = 1, invalidConfig = 2, portInUse = 3, folderUnusable = 4, fatalFault = 5;
 
 // Registered first, so that a signal during a slow start stops the node as cleanly as a later one.
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -66,6 +66,7 @@ static int CodeOf(Exception fault) => fault switch
     ConfigException => invalidConfig,
     PortException or HttpStartException => portInUse,
     StorageOpenException or DynamoStartException or IOException or UnauthorizedAccessException => folderUnusable,
+    NodeFailedException => fatalFault,
     _ => failed,
 };
 

@@ -113,6 +113,7 @@ internal sealed class ReplicaRouter(NodeWiring wiring) : UntypedActor
 
     protected override void OnReceive(object message)
     {
+        if (message is Terminated dead) NodeFailure.OnTerminated(Context.System, wiring, dead.ActorRef);
         if (message is not ReplicaInput input) return;
         var replica = Context.Child(input.Partition.ToString());
         (replica.IsNobody() ? Create(input.Partition) : replica).Tell(input);
@@ -123,6 +124,6 @@ internal sealed class ReplicaRouter(NodeWiring wiring) : UntypedActor
         var replica = Context.ActorOf(
             DynamoRoot.OnRequestDispatcher(Props.Create(() => new ReplicaActor(wiring, partition))), partition.ToString());
         wiring.Replicas.Add(partition, replica);
-        return replica;
+        return Context.Watch(replica);
     }
 }

@@ -188,5 +188,7 @@ internal sealed class FrameAssociation : AssociationHandle, IDisposable
         }
     }
 
-    private static bool IsConnectionError(Exception fault) => fault is IOException or SocketException or ObjectDisposedException or InvalidOperationException;
+    // A reader that has run out of memory must close its connection too, or the peer would go on sending.
+    private static bool IsConnectionError(Exception fault) =>
+        fault is IOException or SocketException or InvalidOperationException or OutOfMemoryException;
 }

@@ -103,7 +103,7 @@ internal sealed class FrameSender(Stream stream, int maxPendingBytes, Action onB
                 await write.ConfigureAwait(false);
             }
         }
-        catch (Exception fault) when (fault is IOException or InvalidOperationException)
+        catch (Exception fault) when (fault is IOException or InvalidOperationException or OutOfMemoryException)
         {
             onBroken();
         }
