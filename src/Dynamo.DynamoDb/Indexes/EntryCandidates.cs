@@ -7,10 +7,11 @@ namespace Dynamo.DynamoDb;
 /// <param name="prefix">The start of all terms with the query's partition key.</param>
 internal sealed class EntryCandidates(ApiCall call, TableDefinition table, IndexDefinition index, byte[] prefix)
 {
-    private const int MaxCollections = 8;
+    private const int MaxCollections = 8, OutdatedForCleanup = 128;
 
     private List<(IndexEntry Entry, Found Found)> _page = [];
-    private int _collections;
+    private RangeReadRequest? _request, _firstOutdated;
+    private int _collections, _outdated;
 
     /// <summary>Works like <see cref="Candidates.Find"/>, but returns null if the page needs a poll.</summary>
     public async Task<Matches?> Find(IndexRange range, int limit)
@@ -18,6 +19,7 @@ internal sealed class EntryCandidates(ApiCall call, TableDefinition table, Index
         var request = new RangeReadRequest(IndexEntry.ScopeOf(index.Build!, prefix), BoundsOf(range), limit);
         while (true)
         {
+            _request = request;
             var outcome = await call.Node.Execute(request with { Timeout = call.Remaining }).ConfigureAwait(false);
             if (outcome is not RangePage page) throw ApiException.From(outcome);
             if (page.Items.Any(static row => row.Key.SortKey.Length > IndexEntry.MaxOrderedBytes)) return null;
@@ -42,6 +44,9 @@ internal sealed class EntryCandidates(ApiCall call, TableDefinition table, Index
     /// <summary>Starts to remove the old entries of a candidate whose item does not have the term.</summary>
     public void OnOutdated(IndexPlace place)
     {
+        var first = _firstOutdated ??= _request!;
+        if (++_outdated == OutdatedForCleanup && call.Store.StaleRanges.TryAdd(first.Partition, first))
+            call.Jobs.Wake();
         foreach (var (entry, found) in _page)
         {
             if (!entry.Place.Equals(place) || !StaleEntries.IsOld(found, call.Store.Limits, call.Time)) continue;

@@ -9,7 +9,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class IndexPage(
     ApiCall call, TableDefinition table, IndexDefinition index, IndexRange range, PageBudget budget)
 {
-    private const int ParallelReads = 32;
+    private const int ParallelReads = 32, MaxOutdated = 512;
 
     // A page of small index entries can have gigabytes of items. Beyond this size, only their projections are kept.
     private const int MaxWholeBytes = 4 << 20;
@@ -21,7 +21,7 @@ internal sealed class IndexPage(
     private readonly PriorityQueue<Row, IndexPlace> _ahead = new(Comparer<IndexPlace>.Create(range.Compare));
     private readonly List<Row> _passed = [];
     private long _projectedBytes, _passedBytes, _readBytes;
-    private int _candidates;
+    private int _candidates, _outdated;
     private bool _mayMissMoves;
 
     /// <summary>The only ring partition that can have the items, or null for all.</summary>
@@ -29,6 +29,9 @@ internal sealed class IndexPage(
 
     /// <summary>The entries of a partitioned index, or null to poll.</summary>
     public EntryCandidates? Entries { get; init; }
+
+    /// <summary>The keys of the candidate at which a page with many outdated ones has ended, otherwise null.</summary>
+    public Item? StoppedAt { get; private set; }
 
     /// <summary>Returns enough items to fill the page, and whether the range has no others.</summary>
     /// <param name="followsMoves">Whether to look again for items that may have moved behind the reader.</param>
@@ -41,7 +44,8 @@ internal sealed class IndexPage(
         {
             foreach (var row in _passed) _ahead.Enqueue(row, row.Place);
             _passed.Clear();
-            _projectedBytes = _passedBytes = 0;
+            _projectedBytes = _passedBytes = _outdated = 0;
+            StoppedAt = null;
             isLast = await Walk(_candidates + ParallelReads).ConfigureAwait(false);
         }
 
@@ -88,12 +92,29 @@ internal sealed class IndexPage(
             }
 
             _candidates++;
-            if (_rows[name]?.Place.Equals(place) != true) Entries?.OnOutdated(place);
+            var isOutdated = _rows[name]?.Place.Equals(place) != true;
+            if (isOutdated) Entries?.OnOutdated(place);
             Pass(place);
             if (_passed.Count > 0 && budget.IsFullWith(_passed.Count, _projectedBytes, _passedBytes)) return true;
+            if (isOutdated && TryStopAt(place)) return true;
         }
 
         return false;
+    }
+
+    // Any restart leaves outdated candidates in polls, and many clients ignore LastEvaluatedKey, so those go on longer.
+    private bool TryStopAt(IndexPlace place)
+    {
+        if (++_outdated < MaxOutdated || (Entries is null && !call.IsLate)) return false;
+
+        // A partition key of the greatest length has been hashed.
+        var key = Candidates.KeyOf(table, place);
+        if (key.PartitionKey.Length >= SortedBucket.MaxPartitionKeyBytes) return false;
+        var keys = table.Keys.Zip([key.PartitionKey.ToArray(), key.SortKey.ToArray()])
+            .Concat(index.PartitionKeys.Concat(index.SortKeys).Zip(IndexTerms.KeyBytesOf(place.Term.Span)));
+        StoppedAt = Item.Of(keys.DistinctBy(static pair => pair.First.Name).Select(static pair =>
+            KeyValuePair.Create(pair.First.Name, AttributeValue.FromKeyBytes(pair.First.Type, pair.Second))));
+        return true;
     }
 
     // Reads the next candidates that came without a value.

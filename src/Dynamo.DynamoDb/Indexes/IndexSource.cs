@@ -62,7 +62,7 @@ internal sealed class IndexSource(
         }
 
         foreach (var item in items) yield return item;
-        if (!isLast) StoppedAt = items[^1];
+        if (!isLast) StoppedAt = page.StoppedAt ?? items[^1];
     }
 
     // No set of index rows is enough for a consistent query: an item can move between the reading of its row and

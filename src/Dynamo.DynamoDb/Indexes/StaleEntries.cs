@@ -16,7 +16,9 @@ internal static class StaleEntries
     /// <param name="table">The table.</param>
     /// <param name="entry">The entry.</param>
     /// <param name="fences">Whether to rewrite an item that still has the base, so that the write must fail.</param>
-    public static async Task Collect(SweepStore store, TableDefinition table, IndexEntry entry, bool fences)
+    /// <param name="onStale">An action to run if the entry is stale.</param>
+    public static async Task Collect(
+        SweepStore store, TableDefinition table, IndexEntry entry, bool fences, Action? onStale = null)
     {
         // A missing row proves nothing: a voter that has missed the reaping can bring the base tombstone back.
         var key = Candidates.KeyOf(table, entry.Place);
@@ -30,6 +32,7 @@ internal static class StaleEntries
 
         var current = row.Value is null ? null : IndexEntry.Of(entry.Index, key.Name, IndexedValue.TermsOf(row.Value));
         if (row.Version <= entry.Base || (current?.Base == entry.Base && current.Place.Equals(entry.Place))) return;
+        onStale?.Invoke();
         await Delete(store, entry, current?.Place.Term ?? default).ConfigureAwait(false);
     }
 
@@ -46,7 +49,7 @@ internal static class StaleEntries
         return Task.CompletedTask;
     }
 
-    // The margin allows for clocks that run at different rates. The next pass makes up for a failure.
+    // The margin allows for clocks that run at different rates.
     private static async Task DeleteLater(SweepStore store, IndexEntry entry)
     {
         await Task.Delay(MoveWindow * 1.25, store.Time).ConfigureAwait(false);
@@ -55,7 +58,10 @@ internal static class StaleEntries
 
     private static async Task DeleteNow(SweepStore store, IndexEntry entry)
     {
-        var outcome = await store.Execute(entry.Request(isPut: false, SweepStore.Timeout)).ConfigureAwait(false);
-        if (outcome is not Stored) throw ApiException.From(outcome);
+        var request = entry.Request(isPut: false, SweepStore.Timeout);
+        var outcome = await store.Execute(request).ConfigureAwait(false);
+        if (outcome is Stored) return;
+        store.FailedDeletes.TryAdd(request.Key, request);
+        throw ApiException.From(outcome);
     }
 }

@@ -12,6 +12,7 @@ internal static class TableJobs
         new HistoryMaintenance(service),
         .. OffsiteJob.All(service),
         new IndexConversion(service),
+        new EntryCleanup(service.Store),
         new PassJob(service, isAwaited: true),
         new PassJob(service, isAwaited: false),
         new ExpiryJob(service, polls: false),

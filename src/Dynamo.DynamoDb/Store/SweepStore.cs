@@ -17,6 +17,12 @@ internal sealed class SweepStore(INodePort node, TimeProvider time)
     /// <summary>The one slot for bulk swaps. More would enlarge the batches that clients' votes wait for.</summary>
     public TaskSlots Swaps { get; } = new(1);
 
+    /// <summary>The deletes of index entries that have failed on this node.</summary>
+    public Backlog<ConsistentWriteRequest> FailedDeletes { get; } = new(16_384);
+
+    /// <summary>The ranges of index entries at whose start a query has met many stale ones.</summary>
+    public Backlog<RangeReadRequest> StaleRanges { get; } = new(256);
+
     public INodePort Node => node;
 
     public SweepLimits Limits { get; set; } = new();

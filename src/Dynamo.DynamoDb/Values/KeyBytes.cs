@@ -32,6 +32,19 @@ internal static class KeyBytes
         return output.WrittenSpan.ToArray();
     }
 
+    /// <summary>Returns the bytes of the values that <see cref="Delimited"/> has encoded.</summary>
+    public static List<byte[]> Split(ReadOnlySpan<byte> delimited)
+    {
+        List<byte[]> values = [];
+        for (int end; (end = delimited.IndexOf(Terminator)) >= 0; delimited = delimited[(end + Terminator.Length)..])
+        {
+            var escaped = delimited[..end].ToArray();
+            values.Add([.. escaped.Where((_, i) => i == 0 || escaped[i - 1] != 0)]);
+        }
+
+        return values;
+    }
+
     /// <summary>Returns the common prefix of the sequences whose last value begins with the given last value.</summary>
     public static byte[] Unterminated(IEnumerable<AttributeValue> values) => Delimited(values)[..^Terminator.Length];
 

@@ -39,6 +39,9 @@ internal static class IndexTerms
         return [.. Prefix(index, HashOf(partitionKey)), .. partitionKey, .. KeyBytes.Delimited(sort), 0];
     }
 
+    /// <summary>Returns the bytes of each key attribute in a term of a secondary index.</summary>
+    public static List<byte[]> KeyBytesOf(ReadOnlySpan<byte> term) => KeyBytes.Split(term[PrefixBytes..^1]);
+
     /// <summary>Returns the id of the index that a term belongs to.</summary>
     public static int IdOf(ReadOnlySpan<byte> term) =>
         BinaryPrimitives.TryReadInt32BigEndian(term, out var id) ? id : 0;
