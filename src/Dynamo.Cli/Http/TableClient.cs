@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Dynamo.Cli.Copy.Tables;
@@ -12,7 +13,7 @@ namespace Dynamo.Cli.Http;
 internal sealed class TableClient(NodeClient node)
 {
     // Headers arrive within the client's own timeout, which does not cover the body.
-    private static readonly TimeSpan BodyTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     public string TargetPrefix { get; init; } = "DynamoDB_20120810.";
 
@@ -53,11 +54,10 @@ internal sealed class TableClient(NodeClient node)
     public async Task<JsonElement> Read(string operation, JsonObject request, CancellationToken cancel)
     {
         using var response = await node.CallTables(TargetPrefix + operation, request, cancel);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        timeout.CancelAfter(BodyTimeout);
         try
         {
-            var body = await response.Content.ReadAsStringAsync(timeout.Token);
+            var stream = await response.Content.ReadAsStreamAsync(cancel);
+            var body = Encoding.UTF8.GetString((await stream.ReadToEnd(IdleTimeout, TimeProvider.System, cancel)).Span);
             if (!response.Headers.Contains("x-amzn-RequestId"))
                 throw Failure(response.StatusCode, null, $"Status {(int)response.StatusCode} from {node.Url}: {body}");
             var json = JsonElement.Parse(body, SdkItems.ParseOptions);
@@ -67,7 +67,7 @@ internal sealed class TableClient(NodeClient node)
             throw Failure(response.StatusCode, code, $"{code}: {message}");
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException
-            && !cancel.IsCancellationRequested)
+            or IOException && !cancel.IsCancellationRequested)
         {
             throw new CommandFailure(ExitCode.Unreachable, $"The response from {node.Url} is incomplete.")
             {

@@ -40,10 +40,11 @@ internal sealed class DynamoDbConnection(
         if (credentials is null) Sign(request, body);
         try
         {
-            using var response = await _http.SendAsync(request, cancel);
-            return Read(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancel));
+            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
+            var stream = await response.Content.ReadAsStreamAsync(cancel);
+            return Read(response.StatusCode, (await stream.ReadToEnd(_http.Timeout, TimeProvider.System, cancel)).Span);
         }
-        catch (Exception error) when (error is HttpRequestException or OperationCanceledException
+        catch (Exception error) when (error is HttpRequestException or IOException or OperationCanceledException
             && !cancel.IsCancellationRequested)
         {
             var reason = error.InnerException is AuthenticationException tls ? tls.Message : error.Message;
@@ -61,7 +62,7 @@ internal sealed class DynamoDbConnection(
         return new SigV4SigningHandler(credentials, RegionEndpoint.GetBySystemName(region), "dynamodb", handler);
     }
 
-    private static JsonElement? TryParse(byte[] body)
+    private static JsonElement? TryParse(ReadOnlySpan<byte> body)
     {
         try
         {
@@ -74,7 +75,7 @@ internal sealed class DynamoDbConnection(
         }
     }
 
-    private JsonElement Read(HttpStatusCode status, byte[] body)
+    private JsonElement Read(HttpStatusCode status, ReadOnlySpan<byte> body)
     {
         var json = TryParse(body);
         if (status == HttpStatusCode.OK && json is { } response) return response;
