@@ -12,6 +12,8 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
     // The disk is measured again before writes at this rate could use up its headroom.
     private const double BytesPerSecond = 500e6, MinIntervalSeconds = 0.05, MaxIntervalSeconds = 1;
 
+    private const byte MarkerFormat = 2;
+
     private static readonly TimeSpan NoticeLifetime = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<NodeId, Instant> _lowUntil = [];
@@ -72,13 +74,20 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
         UpdateRequest update when update.Update.Changes.Any(static change => change.Action != DataAction.Remove) =>
             [(update.Key, false)],
         MergeRequest { Record.IsDeleted: false } merge => [(merge.Key, false)],
-        ConsistentWriteRequest { Value: not null } write => [(write.Key, write.Capture is not null)],
+        ConsistentWriteRequest { Value: not null } write when !IsMarker(write.Key, write.Value) =>
+            [(write.Key, write.Capture is not null)],
         BulkWriteRequest bulk => [(bulk.Rows[0].Key, false)],
         BulkSwapRequest swap => [(swap.Rows[0].Key, false)],
-        CommitRequest commit => commit.Actions.Where(static action => action.Kind == ActionKind.Put)
+        CommitRequest commit => commit.Actions
+            .Where(static action => action.Kind == ActionKind.Put && !IsMarker(action.Key, action.Value))
             .Select(static action => (action.Key, action.Log is not null)),
         _ => [],
     };
+
+    // A global table deletes an item by storing a marker: its format, and a stamp with its length.
+    private static bool IsMarker(Key key, Value? value) => value is not null && TableType.Contains(key.Bucket)
+        && IndexedValue.PayloadOf(value).Span is [MarkerFormat, > 0 and var length, .. var stamp]
+        && stamp.Length == length;
 
     private void Measure(ClusterView view, Instant now, Effects effects)
     {
