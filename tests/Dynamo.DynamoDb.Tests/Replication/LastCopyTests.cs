@@ -6,6 +6,18 @@ namespace Dynamo.DynamoDb.Tests;
 public sealed class LastCopyTests : GlobalTableTest
 {
     [Fact]
+    public async Task A_new_replica_cannot_be_deleted_while_an_older_node_could_forget_that_it_is_partial()
+    {
+        var table = await EastCluster.Embedded.Nodes[0].Tables!.Catalog.Describe(Table);
+        var set = new ReplicaSet(1, 2, [new(2, EastName, ReplicaState.Copying), new(3, WestName, ReplicaState.Active)]);
+
+        var error = Assert.Throws<ApiException>(() => (table with { Replicas = set }).Deleted());
+
+        Assert.Equal("ResourceInUseException", error.Code);
+        Assert.True((table with { Replicas = set.AtLevel(10) }).Deleted().IsIncompleteReplica);
+    }
+
+    [Fact]
     public async Task A_replica_that_is_being_deleted_stays_when_its_only_peer_is_removed()
     {
         await AddReplica();

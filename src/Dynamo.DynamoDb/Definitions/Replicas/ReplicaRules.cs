@@ -52,6 +52,11 @@ internal static class ReplicaRules
             throw ApiException.ResourceInUse(
                 $"{NameOf(table)} is the last one, and is taking over the items of "
                 + $"{set.Peers()[0].Region}. Wait until that replica has been deleted.");
+
+        // An older node would drop the mark of an abandoned replica, whose part of the items would pass for all.
+        if (table.IsIncompleteReplica && set.Local().Level < ReplicaSet.MergeLevel)
+            throw ApiException.ResourceInUse(
+                $"{NameOf(table)} is being created. Wait until it is active, or finish the upgrade of its region.");
         return table with
         {
             Replicas = table.IsIncompleteReplica
