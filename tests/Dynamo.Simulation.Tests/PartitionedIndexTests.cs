@@ -174,6 +174,10 @@ public class PartitionedIndexTests(ITestOutputHelper output)
         await t.Service.Catalog.Settle();
     }
 
-    private static async Task<Key[]> Keys(QuietTables t, string id) =>
-        [.. (await t.Service.Store.Scan(TableType.BucketOf(id), default)).Items.Select(row => row.Key)];
+    private static async Task<Key[]> Keys(QuietTables t, string id)
+    {
+        var last = new PartitionId(t.Simulator.Ring.PartitionCount - 1);
+        var scan = new ScanRequest(TableType.BucketOf(id), default, last, 256);
+        return await Pages.Scan(t.Service.Node, scan).Select(static row => row.Key).ToArrayAsync();
+    }
 }
