@@ -75,7 +75,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
 
         await using var rebuilt = await StartCluster();
         var changes = Objects("*-changes-*")[0];
-        foreach (var path in (string[])[changes, Objects("*-manifest-*")[1], Objects("*-Complete-*")[1]])
+        foreach (var path in (string[])[changes, Objects("*-manifest-*")[1], Objects("*-None-*")[0]])
         {
             var intact = await File.ReadAllBytesAsync(path);
             foreach (var damaged in (byte[]?[])[null, intact[..^1], [.. intact[..^1], (byte)(1 ^ intact[^1])]])

@@ -10,7 +10,7 @@ internal static class OffsiteRetention
             || (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery) return;
         var timeline = await offsite.OpenOwn(state, cancel).ConfigureAwait(false);
         if (state.Damage is not null && !await HasNewBases(timeline, state).ConfigureAwait(false)) return;
-        if ((await OffsiteVerifier.Run(timeline, [state.Point]).ConfigureAwait(false)).Damage.Min is { } damage)
+        if ((await OffsiteVerifier.Run(timeline, state.Point).ConfigureAwait(false)).Damage.Min is { } damage)
         {
             damage += " New bases are being uploaded.";
             await state.Change(store, old => old with { Damage = damage, DamagedRound = old.Commit!.Round + 1 })
@@ -45,8 +45,7 @@ internal static class OffsiteRetention
         var bases = round.Tables
             .SelectMany(static table => table.Value.Bases().Select(kept => Timeline.GroupOf(kept.Round, table.Key)))
             .ToHashSet();
-        foreach (var commit in commits.TakeWhile(commit => commit != first))
-            await timeline.Delete(commit.Name()).ConfigureAwait(false);
+        await timeline.ExpireCommitsBefore(first.Round).ConfigureAwait(false);
         var floor = Timeline.GroupOf(round.Floor, "");
         await foreach (var name in timeline.List("data/").ConfigureAwait(false))
         {

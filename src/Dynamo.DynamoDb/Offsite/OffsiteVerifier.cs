@@ -16,13 +16,21 @@ internal sealed class OffsiteVerifier(Timeline timeline)
         ? $"The newest intact restore point is {OffsiteCommit.Show(last.Time)}."
         : "There is no intact restore point.";
 
-    /// <summary>Checks consecutive commits, or for null, all.</summary>
-    public static async Task<OffsiteVerifier> Run(Timeline timeline, List<OffsiteCommit>? commits = null)
+    /// <summary>Checks one commit, or for null, all.</summary>
+    public static async Task<OffsiteVerifier> Run(Timeline timeline, OffsiteCommit? only = null)
     {
         var verifier = new OffsiteVerifier(timeline);
-        commits ??= await timeline.ListCommits().ConfigureAwait(false);
-        foreach (var (before, _) in commits.Zip(commits.Skip(1)).Where(static c => c.Second.Round > c.First.Round + 1))
-            verifier.Damage.Add(timeline.Damaged(OffsiteCommit.PrefixOf(before.Round + 1) + "-*", null).Message);
+        var commits = only is null ? await timeline.ListCommits().ConfigureAwait(false) : [only];
+        var expected = only?.Round ?? await timeline.ReadFirstRound().ConfigureAwait(false);
+        foreach (var commit in commits)
+        {
+            if (commit.Round > expected)
+                verifier.Damage.Add(timeline.Damaged(OffsiteCommit.PrefixOf(expected) + "-*", null).Message);
+            if (commit.Kind == PointKind.None) await verifier.Try(() => timeline.CheckCommit(commit))
+                .ConfigureAwait(false);
+            expected = commit.Round + 1;
+        }
+
         var points = OffsitePoint.Among(commits);
         foreach (var commit in points)
             await verifier.Try(() => verifier.Check(commit, isNewest: commit == points[^1])).ConfigureAwait(false);

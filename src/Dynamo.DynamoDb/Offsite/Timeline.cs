@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
@@ -12,7 +13,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     public const int ObjectBytes = 4 << 20;
 
     private const int Format = 1;
-    private const string Markers = "timelines/";
+    private const string Markers = "timelines/", Retained = "retained/";
 
     public string Id => id;
 
@@ -97,9 +98,27 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         await store.Delete(Markers + id, cancel).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the commits of one round or of all, oldest first.</summary>
-    public ValueTask<List<OffsiteCommit>> ListCommits(long? round = null) => List(OffsiteCommit.PrefixOf(round))
-        .Select(OffsiteCommit.Parse).OfType<OffsiteCommit>().ToListAsync(cancel);
+    /// <summary>Returns the commits of one round, or all that are retained, oldest first.</summary>
+    public async Task<List<OffsiteCommit>> ListCommits(long? round = null)
+    {
+        var commits = await List(OffsiteCommit.PrefixOf(round)).Select(OffsiteCommit.Parse).OfType<OffsiteCommit>()
+            .ToListAsync(cancel).ConfigureAwait(false);
+        var first = round ?? await ReadFirstRound().ConfigureAwait(false);
+        return commits.FindAll(commit => commit.Round >= first);
+    }
+
+    /// <summary>Returns the first round whose commit has not expired.</summary>
+    public async Task<long> ReadFirstRound() => await List(Retained)
+        .Select(static name => long.TryParse(name[Retained.Length..], CultureInfo.InvariantCulture, out var n) ? n : 1)
+        .Append(1).MaxAsync(cancellationToken: cancel).ConfigureAwait(false);
+
+    /// <summary>Deletes the commits before a round. One that a paused node uploads again is ignored.</summary>
+    public async Task ExpireCommitsBefore(long round)
+    {
+        await store.Put($"{id}/{Retained}{round:D10}", default, cancel).ConfigureAwait(false);
+        await foreach (var name in List(OffsiteCommit.PrefixOf(null)).Concat(List(Retained)).ConfigureAwait(false))
+            if (string.CompareOrdinal(name.Split('/')[1], $"{round:D10}") < 0) await Delete(name).ConfigureAwait(false);
+    }
 
     public Task PutCommit(OffsiteCommit commit) =>
         store.Put($"{id}/{commit.Name()}", Encoding.ASCII.GetBytes(commit.Name()), cancel);

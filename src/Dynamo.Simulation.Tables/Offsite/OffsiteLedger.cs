@@ -12,6 +12,10 @@ internal sealed class OffsiteLedger(TableCluster cluster, RunJournal journal)
 
     public int Acknowledged => _writes.Count(static write => write.Acknowledged is not null);
 
+    /// <summary>Returns the start of a random acknowledged write.</summary>
+    public DateTimeOffset PickTime() => DateTimeOffset.UnixEpoch.AddMicroseconds(
+        Epoch + cluster.Pick(_writes.FindAll(static write => write.Acknowledged is not null)).Began);
+
     /// <summary>Runs a transaction across the tables, or a write to a hot item or to a new one.</summary>
     public Task RunOne()
     {
@@ -58,7 +62,7 @@ internal sealed class OffsiteLedger(TableCluster cluster, RunJournal journal)
                 _ => null,
             };
             if (fault is not null)
-                journal.Report(CheckerName, $"In the restore to {from / 1e6:F3} s, {write} of {write.Items[0]} {fault}.");
+                journal.Report(CheckerName, $"In the restore to {from / 1e6:F3} s, write {write.Id} {fault}.");
         }
 
         if (found.Count > 0) journal.Report(CheckerName, $"No client has written {found.First()}.");

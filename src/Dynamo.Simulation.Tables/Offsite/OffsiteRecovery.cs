@@ -39,7 +39,8 @@ internal sealed class OffsiteRecovery(
             journal.Report(CheckerName, "No complete restore point is left.");
         for (var i = 0; i <= Restores && journal.Verdict.IsClean; i++)
         {
-            var (timeline, commit) = i == 0 ? points.MaxBy(static point => point.Commit.Time) : cluster.Pick(points);
+            var time = i == 0 ? DateTimeOffset.MaxValue : ledger.PickTime();
+            var (timeline, commit) = points.MinBy(point => (point.Commit.Time - time).Duration());
             await Restore(timeline, commit, damaged: i == Restores ? Damage(timeline, commit) : null);
         }
     }
@@ -69,7 +70,8 @@ internal sealed class OffsiteRecovery(
             var commit = ended!.Commit;
             var time = (commit.Time.ToUnixTimeMilliseconds() * 1000) - Epoch - cluster.ClockError - 1000;
             if (!tables.Concat(ended.Skipped).Contains(Idle) || tables.Count != ended.Tables)
-                journal.Report(CheckerName, $"The restore of {commit} has only the tables {string.Join(", ", tables)}.");
+                journal.Report(CheckerName, $"The restore of {commit} has only the tables {string.Join(",
+                    ", tables)}.");
             await ledger.Check(cluster, tables, time, bucket.Objects[$"{timeline.Id}/{commit.Name()}"].At);
         }
         else if (damaged is not null && error.Contains(damaged, StringComparison.Ordinal) && tables is [])

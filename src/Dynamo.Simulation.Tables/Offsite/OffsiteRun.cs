@@ -24,7 +24,18 @@ internal sealed class OffsiteRun
         limits = limits with { OffsiteRoundEvery = TimeSpan.FromSeconds(1.5) };
         var nodes = random.Chance(0.1) ? 3 : 1;
         var spare = environment with { Seed = random.Next(), Nodes = nodes, Newcomers = 0, Faults = [] };
-        _cluster = new TableCluster(environment, mutant, output) { Limits = limits };
+        _cluster = new TableCluster(environment, mutant, output)
+        {
+            Limits = limits,
+
+            // With many or large tables, the drains of a round are far apart, and a scan overlaps many writes.
+            Lag = request => request switch
+            {
+                LogExtentRequest { Drains: true } => random.Below((int)Second),
+                ScanRequest { AbortsUncaptured: true } => random.Below((int)Second / 20),
+                _ => 0,
+            },
+        };
         _spare = new TableCluster(spare, mutant, output, "spare", _cluster) { Limits = limits };
         _cluster.Bucket = _spare.Bucket = _bucket = new SimulatedBucket(_cluster)
         {

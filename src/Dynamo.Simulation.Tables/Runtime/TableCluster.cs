@@ -50,6 +50,9 @@ internal sealed class TableCluster
     /// <summary>The location of off-site backups for the processes that start from now on, or null.</summary>
     public SimulatedBucket? Bucket { get; set; }
 
+    /// <summary>Returns the microseconds for which a request of the table layer waits before it starts.</summary>
+    public Func<ClientRequest, int> Lag { get; init; } = static _ => 0;
+
     public TableMutant? Mutant { get; }
 
     /// <summary>The source of the clients' and operators' choices.</summary>

@@ -54,13 +54,16 @@ internal sealed class TableProcess : INodeLayer, ILogger
     public Task<Outcome> Execute(ClientRequest request)
     {
         var result = new TaskCompletionSource<Outcome>();
-        Post(() => Simulator.Request(_node, request, outcome =>
+        if (_cluster.Lag(request) is > 0 and var lag) Runtime.After(_node, lag, Start);
+        else Post(Start);
+        return result.Task;
+
+        void Start() => Simulator.Request(_node, request, outcome =>
         {
             if (outcome is null) return;
             _mailbox.Clients.OnRequestEnded(_node.Machine!.View);
             Post(() => result.SetResult(outcome));
-        }));
-        return result.Task;
+        });
     }
 
     public void OnMessage(NodeId from, Message message) =>
