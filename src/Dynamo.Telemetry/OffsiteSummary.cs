@@ -59,14 +59,14 @@ internal sealed record OffsiteSummary(string Location, DateTimeOffset Now)
         : Timeline is null ? "Off-site backups are configured, but not running. Run 'dynamo offsite start'."
         : Now - (RestorePoint ?? StartedAt) > MaxPointAge
             ? $"There has been no off-site restore point for {Age(RestorePoint ?? StartedAt)}. Start the nodes that "
-                + "are down, and check that every node has dynamo.offsite.location."
+                + "are down, and check that every node can reach dynamo.offsite.location."
         : Now - Image > MaxImageAge ? $"The newest off-site image is {Age(Image)} old. Check its scheduled backup."
         : null;
 
     /// <summary>Returns whether all tables are protected, with the writes before an earlier status.</summary>
     /// <remarks>The round after that status may already have begun, so it takes another.</remarks>
     public bool Covers(OffsiteSummary earlier) =>
-        Timeline == earlier.Timeline && PointRound >= earlier.Round + 2 && Unprotected is [];
+        Timeline == earlier.Timeline && PointRound >= earlier.Round + 2 && Unprotected is [] && Error is null;
 
     /// <summary>Returns the age of a time in seconds, or null.</summary>
     public double? SecondsSince(DateTimeOffset? time) => time is { } at ? Math.Max(0, (Now - at).TotalSeconds) : null;

@@ -92,6 +92,9 @@ public sealed class OffsiteCommandTests : TableCopyFixture
 
         Exits(0, await Restore(rebuilt));
         Assert.Equal("1=open 2=open 3=open", await States(rebuilt));
+        foreach (var newest in Objects("*-Complete-*")[^2..]) File.Delete(newest);
+        Assert.Contains("/commits/", Exits(1, await OnStorage("verify")).Text);
+        Assert.Contains("/commits/", Exits(1, await Restore(rebuilt)).Error);
     }
 
     [Fact]
@@ -134,14 +137,23 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         string[] ids = [await Timeline.Create(store, null, default), await Timeline.Create(store, null, default)];
         foreach (var (day, id) in ids.Index())
         {
-            await new Timeline(store, id, null, default)
-                .PutCommit(new(2, DateTimeOffset.UnixEpoch.AddDays(day), PointKind.Complete, new string('0', 64)));
+            var (timeline, time) = (new Timeline(store, id, null, default), DateTimeOffset.UnixEpoch.AddDays(day));
+            string? name = null;
+            for (var round = 1; round <= 2; round++)
+            {
+                var manifest = new OffsiteManifest(round, time, name, []);
+                if (day == 0) manifest.Changed["id"] = new(Orders, "") { Base = new(0, 0) };
+                name = await timeline.Put(Timeline.GroupOf(round, "manifest"), TableCodec.Serialize(manifest));
+            }
+
+            await timeline.PutCommit(new(2, time, PointKind.Complete, name![^64..]));
         }
 
         Exits(1, await OnStorage("delete", "--timeline", ids[1], "--force"));
         Exits(2, await OnStorage("delete", "--timeline", ids[0]));
-        Exits(0, await OnStorage("delete", "--timeline", ids[0], "--force"));
-        Assert.Equal([true, true], Objects("*").Select(path => path.Contains(ids[1])));
+        Assert.Contains("lacks orders", Exits(1, await OnStorage("delete", "--timeline", ids[0], "--force")).Error);
+        Exits(0, await OnStorage("delete", "--timeline", ids[0], "--force", "--abandon-tables"));
+        Assert.Equal([true, true, true, true], Objects("*").Select(path => path.Contains(ids[1])));
         Directory.Delete(Location, recursive: true);
         await using var cluster = await StartCluster();
         Assert.Contains(Location, Exits(1, await Run(cluster, "offsite", "start")).Error);

@@ -62,7 +62,8 @@ public sealed class OffsiteTests(ITestOutputHelper output)
         Assert.Contains(Bucket.Objects.Keys, key => key.Contains(right.Id));
         Bucket.Objects.Remove(damaged);
         await _operator.Until(status => status.Problem?.Contains(damaged) == true);
-        await _operator.Until(static status => status.Problem is null);
+        await _operator.Protect();
+        Assert.Null((await _operator.Start()).Problem);
         await _cluster.Insist("DeleteTable", new Requests(Right).Table());
         await _cluster.Delay(8 * Minute);
         Assert.DoesNotContain(Bucket.Objects.Keys, key => key.Contains(right.Id));
@@ -81,6 +82,15 @@ public sealed class OffsiteTests(ITestOutputHelper output)
         await _cluster.Delay(4 * Minute);
         Assert.Equal(days[1..], (await OffsiteImage.List(timeline)).Select(static image => image.Time));
         Assert.Equal(2, await timeline.List(OffsiteImage.Chunks).CountAsync());
+    });
+
+    [Fact]
+    public void A_node_with_a_shorter_retention_deletes_nothing_early() => Run(async () =>
+    {
+        var state = await Service.Offsite.ReadState();
+        await state!.Change(Service.Store, static old => old with { Retention = TimeSpan.FromDays(90) });
+        await _cluster.Delay(8 * Minute);
+        Assert.Contains(Bucket.Objects.Keys, static key => key.Contains(OffsiteCommit.PrefixOf(1)));
     });
 
     private async Task CheckRestore()

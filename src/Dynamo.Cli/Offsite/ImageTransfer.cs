@@ -34,9 +34,10 @@ internal static class ImageTransfer
                 chunks.Add(await timeline.Put(prefix, buffer.AsMemory(0, n)));
         }
 
+        foreach (var chunk in files.Values.SelectMany(static chunks => chunks)) await timeline.Get(chunk);
         var index = await timeline.Put(
             OffsiteImage.PrefixOf(OffsiteImage.Indexes, begun.Now), TableCodec.Serialize(files));
-        await new OffsiteImage(begun.Now, index).Verify(timeline);
+        await timeline.Get(index);
         await node.CallOffsite<bool>("RecordOffsiteImage", cancel, begun);
         return ExitCode.Success;
     }

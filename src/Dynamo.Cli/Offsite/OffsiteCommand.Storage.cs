@@ -73,9 +73,10 @@ internal sealed partial class OffsiteCommand
     private DocumentedCommand Delete()
     {
         var force = new Option<bool>("--force") { Description = "Confirm that its backups are given up." };
+        var abandon = new Option<bool>("--abandon-tables") { Description = "Also give up tables that only it has." };
         return OnStorage(
             "delete", "Delete a timeline that a newer one has replaced.", " --timeline 5f0c2a9be17d4c36 --force",
-            [_timeline, force], async (parse, location, cancel) =>
+            [_timeline, force, abandon, _keyFile], async (parse, location, cancel) =>
             {
                 if (parse.GetValue(_timeline) is not { } id || !parse.GetValue(force))
                     throw new CommandFailure(
@@ -83,11 +84,18 @@ internal sealed partial class OffsiteCommand
                 var all = await ListTimelines(location, cancel);
                 var old = all.Find(timeline => timeline.Id == id)
                     ?? throw new CommandFailure(ExitCode.Failure, $"There is no timeline {id}.");
-                if (DateTimeOffset.UtcNow - old.Newest < InUseFor)
+                var written = old.Newest ?? await location.Store.List($"{id}/", cancel)
+                    .Select(static found => found.Modified).DefaultIfEmpty().MaxAsync(cancellationToken: cancel);
+                if (DateTimeOffset.UtcNow - written < InUseFor)
                     throw new CommandFailure(ExitCode.Failure, $"A cluster has written to {id} within the last hour.");
                 if ((old.Newest is not null && !all.Exists(other => other.NewestComplete > old.Newest))
                     || (old.Images is [.., var last] && !all.Exists(other => other.Images.LastOrDefault() > last)))
                     throw new CommandFailure(ExitCode.Failure, $"{id} has the newest restore point or image.");
+                var newest = all.MaxBy(static timeline => timeline.NewestComplete)!.Id;
+                if (!parse.GetValue(abandon) && (await TablesIn(location, id, cancel))
+                    .Except(await TablesIn(location, newest, cancel)).ToList() is [_, ..] lost)
+                    throw new CommandFailure(ExitCode.Failure, $"The newest timeline lacks {string.Join(", ", lost)}. "
+                        + "Restore these tables first, or pass --abandon-tables.");
                 await new Timeline(location.Store, id, key: null, cancel).DeleteAll();
                 return Print(parse, new { Deleted = id }, $"The timeline {id} is deleted.");
             });
@@ -111,6 +119,15 @@ internal sealed partial class OffsiteCommand
             return await run(parse, location, cancel);
         });
         return command;
+    }
+
+    private static async Task<IEnumerable<string>> TablesIn(OffsiteLocation at, string id, CancellationToken cancel)
+    {
+        var timeline = await at.Open(id, cancel);
+        return OffsitePoint.Among(await timeline.ListCommits()) is not [.., var last] ? []
+            : from table in (await OffsitePoint.Read(timeline, last)).Round.Tables.Values
+              where table.Base is not null
+              select table.Name;
     }
 
     // The names of the objects are enough, so this needs no key.

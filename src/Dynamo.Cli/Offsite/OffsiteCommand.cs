@@ -134,6 +134,11 @@ internal sealed partial class OffsiteCommand(Session session)
                 {
                     Terminal.Error.WriteLine($"{member.Name} has not read the timeline: {failure.Message}");
                     code = ExitCode.Failure;
+
+                    // The new timeline may be on one node's own disk, where it would only appear to protect the tables.
+                    if (failure.ExitCode != ExitCode.Failure || status.StartedAt != status.Now) continue;
+                    await node.CallOffsite<string>("StopOffsite", cancel);
+                    throw new CommandFailure(code, "The backups are stopped again. All nodes must share the location.");
                 }
             }
 

@@ -77,6 +77,7 @@ internal sealed class ArchiveRound(
 
         await EndPack().ConfigureAwait(false);
         var isClosed = known.All(table => table.Value.Base is null || continued.Contains(table.Key));
+        if (!isClosed) service.Warn("Changes were trimmed before their off-site upload. Their tables get new bases.");
         await Commit(await UploadManifest(previous, tables).ConfigureAwait(false), isClosed ? previous : null)
             .ConfigureAwait(false);
     }
@@ -147,7 +148,7 @@ internal sealed class ArchiveRound(
     }
 
     private bool NeedsBase(OffsiteTable table) => table.Base is not { } current || current.Round < state.DamagedRound
-        || _time - current.ChangedAt >= Offsite.Settings.BaseEvery;
+        || (_time - current.ChangedAt)?.Duration() >= Offsite.Settings.BaseEvery;
 
     // A new snapshot is stored once the differences from the last have cost several times as much.
     private async Task<OffsiteRound> UploadManifest(OffsiteRound? previous, Dictionary<string, OffsiteTable> tables)
@@ -177,9 +178,13 @@ internal sealed class ArchiveRound(
             ? current with { Commit = commit, ArchivedUntil = _time, WantsBases = wantsBases }
             : throw new TaskSupersededException()).ConfigureAwait(false);
         await timeline.PutCommit(commit).ConfigureAwait(false);
-        await state.Change(store, current => current.Commit != commit ? current
-            : point is null ? current with { Error = null }
-            : current with { Error = null, Point = commit, Unprotected = point.Unprotected() }).ConfigureAwait(false);
+        await state.Change(store, current => current.Commit != commit ? current : current with
+        {
+            Error = null,
+            Point = point is null ? current.Point : commit,
+            Unprotected = [.. round.Unprotected().Union(point?.Unprotected() ?? current.Unprotected)],
+            UnverifiedRound = kind == PointKind.Partial ? _round : current.UnverifiedRound,
+        }).ConfigureAwait(false);
     }
 
     private Task<string> Put(string kind, ReadOnlyMemory<byte> content) =>

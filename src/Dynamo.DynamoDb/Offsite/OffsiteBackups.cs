@@ -111,7 +111,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <summary>Repeats a request for a while, so that a brief fault does not make a long step begin again.</summary>
     public async Task<T> Persist<T>(Func<Task<T>> request, CancellationToken cancel)
     {
-        for (var startedAt = service.Time.GetTimestamp(); ;)
+        for (long? failedAt = null; ;)
         {
             cancel.ThrowIfCancellationRequested();
             try
@@ -119,7 +119,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
                 return await request().ConfigureAwait(false);
             }
             catch (Exception error) when (error is ApiException or ObjectStoreException
-                && service.Time.GetElapsedTime(startedAt) < RetryFor)
+                && service.Time.GetElapsedTime(failedAt ??= service.Time.GetTimestamp()) < RetryFor)
             {
                 await Task.Delay(RetryDelay, service.Time, cancel).ConfigureAwait(false);
             }

@@ -6,6 +6,7 @@ namespace Dynamo.DynamoDb;
 internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
 {
     public const string Indexes = "images/", Chunks = "chunks/";
+    private static readonly TimeSpan MaxUploadTime = TimeSpan.FromDays(3);
 
     public static string PrefixOf(string kind, DateTimeOffset time) => $"{kind}{OffsiteCommit.StampOf(time)}-";
 
@@ -15,12 +16,16 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
         .ToListAsync();
 
     /// <summary>Deletes old images and unfinished uploads, counting back from the newest image.</summary>
-    public static async Task Expire(Timeline timeline, TimeSpan retention)
+    public static async Task Expire(Timeline timeline, TimeSpan retention, DateTimeOffset now)
     {
-        var images = await List(timeline).ConfigureAwait(false);
-        if (images.FindLast(image => images[^1].Time - image.Time >= retention) is not { } first) return;
+        var images = (await List(timeline).ConfigureAwait(false)).FindAll(image => image.Time <= now);
+        var first = images.FindLast(image => images[^1].Time - image.Time >= retention);
         await foreach (var name in timeline.List(Indexes).Concat(timeline.List(Chunks)).ConfigureAwait(false))
-            if (TimeOf(name) < first.Time) await timeline.Delete(name).ConfigureAwait(false);
+        {
+            var time = TimeOf(name);
+            if (time < first?.Time || (now - time > MaxUploadTime && !images.Exists(image => image.Time == time)))
+                await timeline.Delete(name).ConfigureAwait(false);
+        }
     }
 
     public Task<Dictionary<string, List<string>>> ReadFiles(Timeline timeline) =>

@@ -44,14 +44,19 @@ internal sealed class OffsiteOperations(ApiCall call)
         }
     }
 
-    private Task<OffsiteSummary?> Describe() =>
-        OffsiteState.Summarize(Store, call.Service.Objects.Offsite?.Location.ToString());
+    private async Task<OffsiteSummary?> Describe()
+    {
+        var tables = await call.Catalog.List().ConfigureAwait(false);
+        return await OffsiteState.Summarize(Store, call.Service.Objects.Offsite?.Location.ToString(), tables)
+            .ConfigureAwait(false);
+    }
 
     // Fails unless this node can read the timeline, and the cluster may write to it.
     private async Task<OffsiteSummary> Check()
     {
         var state = await RequireState().ConfigureAwait(false);
-        await Offsite.OpenOwn(state, default).ConfigureAwait(false);
+        var timeline = await Offsite.OpenOwn(state, default).ConfigureAwait(false);
+        if (Offsite.ReadKeys() is { } keys) await timeline.AddKey(keys).ConfigureAwait(false);
         return state.Summarize(TableLog.TimeOf(await Offsite.ReadClock().ConfigureAwait(false)));
     }
 
@@ -62,8 +67,13 @@ internal sealed class OffsiteOperations(ApiCall call)
         var found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
         try
         {
-            if (found is not null && SweepJson.Decode<OffsiteState>(found) is { IsStopped: false })
-                return await Check().ConfigureAwait(false);
+            if (found is not null && SweepJson.Decode<OffsiteState>(found) is { IsStopped: false } running)
+            {
+                var status = await Check().ConfigureAwait(false);
+                await running.Change(Store, old => old with { Retention = Offsite.Settings.Retention })
+                    .ConfigureAwait(false);
+                return status;
+            }
         }
         catch (TimelineEndedException)
         {
@@ -71,13 +81,14 @@ internal sealed class OffsiteOperations(ApiCall call)
         }
         catch (OffsiteException error)
         {
-            throw new OffsiteException($"{error.Message} To give up that timeline, run 'dynamo offsite stop' first.");
+            throw new OffsiteException($"{error.Message} Check the settings, and that a directory is mounted. "
+                + "To give up that timeline, run 'dynamo offsite stop' first.");
         }
 
         var clock = await Offsite.ReadClock().ConfigureAwait(false);
         var now = TableLog.TimeOf(clock);
         var id = await Timeline.Create(Offsite.Storage, Offsite.ReadKeys(), default).ConfigureAwait(false);
-        var state = new OffsiteState(id, location, clock.Generation, now);
+        var state = new OffsiteState(id, location, clock.Generation, now) { Retention = Offsite.Settings.Retention };
         if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
             .ConfigureAwait(false) is not null)
             return state.Summarize(now);
@@ -95,7 +106,7 @@ internal sealed class OffsiteOperations(ApiCall call)
     {
         var (begun, state) = (ReadRequest<OffsiteSummary>(), await RequireState().ConfigureAwait(false));
         if (begun.Timeline != state.Timeline) throw new OffsiteException("A new timeline began during the backup.");
-        await state.Change(Store, old => old.ImageAt > begun.Now ? old : old with { ImageAt = begun.Now })
+        await state.Change(Store, old => old with { ImageAt = begun.Now })
             .ConfigureAwait(false);
         return true;
     }
@@ -138,10 +149,15 @@ internal sealed class OffsiteOperations(ApiCall call)
     {
         var id = await Timeline.Choose(Offsite.Storage, request.Timeline, default).ConfigureAwait(false);
         var timeline = await Offsite.Open(id, default).ConfigureAwait(false);
-        var points = OffsitePoint.Among(await timeline.ListCommits().ConfigureAwait(false));
+        var commits = await timeline.ListCommits().ConfigureAwait(false);
+        var points = OffsitePoint.Among(commits);
         var commit = points.FindLast(point => !(point.Time > request.Time)) ?? throw new OffsiteException(points is []
             ? $"The timeline {id} has no restore point."
             : $"The oldest restore point is {OffsiteCommit.Show(points[0].Time)}.");
+        if (request.Time != commit.Time && await timeline.FindLostCommit(commit.Round + 1)
+            .ConfigureAwait(false) is { } lost)
+            throw new OffsiteException(
+                $"{lost} To restore the one before, use --time {OffsiteCommit.Show(commit.Time)}.");
         var state = new OffsiteRestoreState(request, id, commit, (await Offsite.ReadClock()
             .ConfigureAwait(false)).Generation);
         OffsiteRound round;
@@ -165,11 +181,13 @@ internal sealed class OffsiteOperations(ApiCall call)
                 + (complete is null ? "." : $", or use --time {OffsiteCommit.Show(complete.Time)}."));
         }
 
-        if (targets.Count == 0) throw new OffsiteException($"{subject} has no table {request.Table ?? "to restore"}.");
+        if (targets.Count == 0)
+            throw new OffsiteException($"{subject} has no table {request.Table ?? "to restore"}. Try another --time.");
         var taken = (await call.Catalog.List().ConfigureAwait(false)).Where(static table => !table.IsDeleting)
             .Select(static table => table.Name).Intersect(targets.Values.Select(static table => table.Name));
         return taken.FirstOrDefault() is { } existing
-            ? throw new OffsiteException($"The table {existing} exists. Use --table, and --as for another name.")
+            ? throw new OffsiteException(
+                $"The table {existing} exists, perhaps from an earlier restore. Use --table, and --as for another name.")
             : state with { Tables = targets.Count, Skipped = skipped };
     }
 

@@ -43,7 +43,11 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
 
     private async Task Fill()
     {
-        var timeline = await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false);
+        // A restore can be canceled even while the storage is unreachable.
+        if (_state.Stage == OffsiteRestoreStage.Loading && (await Catalog.List().ConfigureAwait(false))
+            .Count(table => !table.IsDeleting && table.Filling?.Id == _state.Request.Id) < _state.Tables)
+            throw new OffsiteException("One of its tables was deleted, or another has taken its name.");
+        var timeline = await Open().ConfigureAwait(false);
         var point = await OffsitePoint.Read(timeline, _state.Commit).ConfigureAwait(false);
         _targets = _state.TargetsIn(point.Round);
 
@@ -62,6 +66,19 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
             .ConfigureAwait(false);
         await Save(_state with { Stage = OffsiteRestoreStage.Done }).ConfigureAwait(false);
         service.Jobs.Wake();
+    }
+
+    // A wrong key file or location on this node can be fixed, so the tables stay.
+    private async Task<Timeline> Open()
+    {
+        try
+        {
+            return await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false);
+        }
+        catch (OffsiteException error) when (_state.Stage != OffsiteRestoreStage.Creating)
+        {
+            throw new IOException($"{service.Node.Self}: {error.Message}", error);
+        }
     }
 
     private async Task Load(Timeline timeline, OffsitePoint point)
@@ -138,8 +155,13 @@ internal sealed class OffsiteRestore(DynamoDbService service, SweepStore store, 
 
     private async Task AddAdvice()
     {
-        var verifier = await OffsiteVerifier.Run(await Offsite.Open(_state.Timeline, cancel).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        // Verifying a whole timeline can take hours, so the search goes back in growing steps.
+        var timeline = await Open().ConfigureAwait(false);
+        var earlier = (await timeline.ListCommits()
+            .ConfigureAwait(false)).FindAll(old => old.Round < _state.Commit.Round);
+        var verifier = new OffsiteVerifier(timeline);
+        for (var (end, size) = (earlier.Count, 16); end > 0 && verifier.Intact is []; end -= size, size *= 16)
+            verifier = await OffsiteVerifier.Run(timeline, earlier[Math.Max(0, end - size)..end]).ConfigureAwait(false);
         await Save(_state with { Error = $"{_state.Error} {verifier.Advice}" }).ConfigureAwait(false);
     }
 

@@ -7,10 +7,11 @@ internal static class OffsiteRetention
     {
         var (offsite, now) = (service.Offsite, service.Time.GetUtcNow());
         if (await offsite.ReadState().ConfigureAwait(false) is not { Error: null, Point.Kind: PointKind.Complete } state
-            || (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery) return;
+            || (state is { UnverifiedRound: 0, Damage: null }
+                && (now - state.VerifiedAt)?.Duration() < offsite.Settings.BaseEvery)) return;
         var timeline = await offsite.OpenOwn(state, cancel).ConfigureAwait(false);
         if (state.Damage is not null && !await HasNewBases(timeline, state).ConfigureAwait(false)) return;
-        if ((await OffsiteVerifier.Run(timeline, state.Point).ConfigureAwait(false)).Damage.Min is { } damage)
+        if ((await OffsiteVerifier.Run(timeline, [state.Point]).ConfigureAwait(false)).Damage.Min is { } damage)
         {
             damage += " New bases are being uploaded.";
             await state.Change(store, old => old with { Damage = damage, DamagedRound = old.Commit!.Round + 1 })
@@ -20,12 +21,31 @@ internal static class OffsiteRetention
         }
 
         // A verification takes long, and a deletion that is denied must not make it repeat.
-        var verified = await state.Change(store, old => old with { Damage = null, VerifiedAt = now })
-            .ConfigureAwait(false);
-        if (offsite.Settings.Retention is not { } retention) return;
+        var verified = await state.Change(store, old => old with
+        {
+            Damage = null,
+            ExpiryError = null,
+            VerifiedAt = now,
+            UnverifiedRound = old.UnverifiedRound < state.Point.Round ? 0 : old.UnverifiedRound,
+        }).ConfigureAwait(false);
+        if (offsite.Settings.Retention is not { } own || verified.Retention is not { } stored
+            || (await store.Read(OffsiteRestoreState.Key).ConfigureAwait(false) is { } restore
+                && !SweepJson.Decode<OffsiteRestoreState>(restore).HasEnded())) return;
         await offsite.CheckGeneration(verified).ConfigureAwait(false);
-        await OffsiteImage.Expire(timeline, retention).ConfigureAwait(false);
-        await Expire(timeline, state.Point, retention).ConfigureAwait(false);
+        var retention = own > stored ? own : stored;
+        try
+        {
+            // After an outage or a jump of the clocks, every earlier point is old, so a minimum number stays.
+            var minRounds = (long)(retention / store.Limits.OffsiteRoundEvery / 2);
+            await Expire(timeline, state.Point, retention, minRounds).ConfigureAwait(false);
+            await OffsiteImage.Expire(timeline, retention, now).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (error.Fault != ObjectFault.Unavailable)
+        {
+            await state.Change(store, old => old with { ExpiryError = $"Old backups do not expire. {error.Message}" })
+                .ConfigureAwait(false);
+            throw;
+        }
     }
 
     private static async Task<bool> HasNewBases(Timeline timeline, OffsiteState state) =>
@@ -34,11 +54,11 @@ internal static class OffsiteRetention
             .Round.Tables.Values.All(table => table.Base!.Round >= state.DamagedRound);
 
     // A later round refers only to newer objects, and to those that the first retained one refers to.
-    private static async Task Expire(Timeline timeline, OffsiteCommit verified, TimeSpan retention)
+    private static async Task Expire(Timeline timeline, OffsiteCommit verified, TimeSpan retention, long minRounds)
     {
         var commits = await timeline.ListCommits().ConfigureAwait(false);
         var first = OffsitePoint.Among(commits).FindLast(commit =>
-            commit.Kind == PointKind.Complete && commit.Round <= verified.Round
+            commit.Kind == PointKind.Complete && commit.Round <= verified.Round - minRounds
             && verified.Time - commit.Time >= retention);
         if (first is null) return;
         var round = (await OffsitePoint.Read(timeline, first).ConfigureAwait(false)).Round;

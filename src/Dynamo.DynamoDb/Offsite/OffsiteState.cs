@@ -11,6 +11,15 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
 {
     public static readonly Key Key = SweepStore.KeyOf("offsite", "state");
 
+    /// <summary>The retention at the last start command, or null for off. No node's setting can shorten it.</summary>
+    public TimeSpan? Retention { get; init; }
+
+    /// <summary>The last round that lacked a base, or 0 once a later restore point is verified.</summary>
+    public long UnverifiedRound { get; init; }
+
+    /// <summary>The error of the last attempt to delete expired objects, or null.</summary>
+    public string? ExpiryError { get; init; }
+
     public bool IsStopped { get; init; }
 
     /// <summary>The last commit, which may not have been uploaded yet; null before the first round.</summary>
@@ -25,7 +34,7 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     /// <summary>The newest uploaded restore point, or null.</summary>
     public OffsiteCommit? Point { get; init; }
 
-    /// <summary>The tables that it lacks.</summary>
+    /// <summary>The tables that it or the last round lacks.</summary>
     public string[] Unprotected { get; init; } = [];
 
     public DateTimeOffset? ImageAt { get; init; }
@@ -48,10 +57,15 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
             : null;
 
     /// <summary>Returns the status, or null if no timeline is running and the node has no location.</summary>
-    public static async Task<OffsiteSummary?> Summarize(SweepStore store, string? location) =>
-        await Read(store).ConfigureAwait(false) is { IsStopped: false } state ? state.Summarize(store.Time.GetUtcNow())
-        : location is null ? null
-        : new OffsiteSummary(location, store.Time.GetUtcNow());
+    public static async Task<OffsiteSummary?> Summarize(
+        SweepStore store, string? location, IEnumerable<TableDefinition> tables)
+    {
+        if (await Read(store).ConfigureAwait(false) is not { IsStopped: false } state)
+            return location is null ? null : new OffsiteSummary(location, store.Time.GetUtcNow());
+        var unmarked = tables.Where(table => !table.IsDeleting && table.History?.Offsite?.Timeline != state.Timeline)
+            .Select(static table => table.Name);
+        return state.Summarize(store.Time.GetUtcNow()) with { Unprotected = [.. state.Unprotected.Union(unmarked)] };
+    }
 
     /// <summary>Changes the stored state atomically, and returns the result.</summary>
     /// <exception cref="TaskSupersededException">This timeline has been stopped.</exception>
@@ -78,6 +92,6 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
         Image = ImageAt,
         Verified = VerifiedAt,
         Unprotected = Unprotected,
-        Error = Error ?? Damage,
+        Error = Error ?? Damage ?? ExpiryError,
     };
 }

@@ -16,12 +16,12 @@ internal sealed class OffsiteVerifier(Timeline timeline)
         ? $"The newest intact restore point is {OffsiteCommit.Show(last.Time)}."
         : "There is no intact restore point.";
 
-    /// <summary>Checks one commit, or for null, all.</summary>
-    public static async Task<OffsiteVerifier> Run(Timeline timeline, OffsiteCommit? only = null)
+    /// <summary>Checks consecutive commits, or for null, all.</summary>
+    public static async Task<OffsiteVerifier> Run(Timeline timeline, List<OffsiteCommit>? only = null)
     {
         var verifier = new OffsiteVerifier(timeline);
-        var commits = only is null ? await timeline.ListCommits().ConfigureAwait(false) : [only];
-        var expected = only?.Round ?? await timeline.ReadFirstRound().ConfigureAwait(false);
+        var commits = only ?? await timeline.ListCommits().ConfigureAwait(false);
+        var expected = only?.FirstOrDefault()?.Round ?? await timeline.ReadFirstRound().ConfigureAwait(false);
         foreach (var commit in commits)
         {
             if (commit.Round > expected)
@@ -31,6 +31,8 @@ internal sealed class OffsiteVerifier(Timeline timeline)
             expected = commit.Round + 1;
         }
 
+        if (only is null && await timeline.FindLostCommit(expected).ConfigureAwait(false) is { } lost)
+            verifier.Damage.Add(lost);
         var points = OffsitePoint.Among(commits);
         foreach (var commit in points)
             await verifier.Try(() => verifier.Check(commit, isNewest: commit == points[^1])).ConfigureAwait(false);

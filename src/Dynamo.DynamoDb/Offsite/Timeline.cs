@@ -12,7 +12,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>The uncompressed size from which no more data is added to an object.</summary>
     public const int ObjectBytes = 4 << 20;
 
-    private const int Format = 1;
+    private const int Format = 1, Attempts = 3;
     private const string Markers = "timelines/", Retained = "retained/";
 
     public string Id => id;
@@ -67,14 +67,20 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         using (var zip = new BrotliStream(packed, CompressionLevel.Fastest)) zip.Write(content.Span);
         var bytes = key?.Seal(packed.ToArray()) ?? packed.ToArray();
         var name = prefix + HashOf(bytes);
-        await store.Put($"{id}/{name}", bytes, cancel).ConfigureAwait(false);
+        await Retry(() => store.Put($"{id}/{name}", bytes, cancel)).ConfigureAwait(false);
         return name;
     }
 
     /// <exception cref="DamagedObjectException">The object is missing, or does not match its name.</exception>
     public async Task<byte[]> Get(string name)
     {
-        var bytes = await store.Get($"{id}/{name}", cancel).ConfigureAwait(false);
+        byte[]? bytes = null;
+        await Retry(async () => bytes = await store.Get($"{id}/{name}", cancel).ConfigureAwait(false))
+            .ConfigureAwait(false);
+
+        // An unmounted volume looks empty, which is no reason to give up a restore or a base.
+        if (bytes is null && await store.Get(Markers + id, cancel).ConfigureAwait(false) is null)
+            throw new ObjectStoreException(ObjectFault.Unavailable, $"{store.Location} has lost the timeline {id}.");
         if (bytes is null || !name.EndsWith(HashOf(bytes), StringComparison.Ordinal)
             || (key is null ? bytes : key.Open(bytes)) is not { } packed) throw Damaged(name, bytes);
         using var content = new MemoryStream();
@@ -107,6 +113,13 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         return commits.FindAll(commit => commit.Round >= first);
     }
 
+    /// <summary>Returns the error if a round's commit is missing although a later round has begun, or null.</summary>
+    public async Task<string?> FindLostCommit(long round) =>
+        await List(GroupOf(round + 1, "manifest")).AnyAsync(cancel).ConfigureAwait(false)
+        && await ListCommits(round).ConfigureAwait(false) is []
+            ? Damaged(OffsiteCommit.PrefixOf(round) + "-*", null).Message
+            : null;
+
     /// <summary>Returns the first round whose commit has not expired.</summary>
     public async Task<long> ReadFirstRound() => await List(Retained)
         .Select(static name => long.TryParse(name[Retained.Length..], CultureInfo.InvariantCulture, out var n) ? n : 1)
@@ -132,6 +145,19 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
 
     /// <summary>Returns the error for an object with the wrong content, or for null a missing one.</summary>
     public DamagedObjectException Damaged(string name, byte[]? content) => new(store, $"{id}/{name}", content);
+
+    // One stalled transfer must not end the work on thousands of objects.
+    private static async Task Retry(Func<Task> transfer, int attempts = Attempts)
+    {
+        try
+        {
+            await transfer().ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && attempts > 1)
+        {
+            await Retry(transfer, attempts - 1).ConfigureAwait(false);
+        }
+    }
 
     private static bool IsId(string text) => text.Length == 16 && text.All(char.IsAsciiHexDigitLower);
 

@@ -14,12 +14,12 @@ internal static class TableSummaries
         telemetry.Tables.Source = withHistories => Read(catalog, withHistories);
     }
 
-    private static async Task<OffsiteSummary?> ReadOffsite(SweepStore store)
+    private static async Task<OffsiteSummary?> ReadOffsite(SweepStore store, IEnumerable<TableDefinition> tables)
     {
         var location = store.Node.TableApi()?.OffsiteLocation;
         try
         {
-            return await OffsiteState.Summarize(store, location).ConfigureAwait(false);
+            return await OffsiteState.Summarize(store, location, tables).ConfigureAwait(false);
         }
         catch (ApiException error)
         {
@@ -35,7 +35,7 @@ internal static class TableSummaries
             var all = await catalog.List().ConfigureAwait(false);
             var histories = withHistories ? OrNull(ReadHistories(catalog, all)) : null;
             var archive = withHistories ? OrNull(catalog.ListArchive()) : null;
-            var offsite = ReadOffsite(catalog.Store);
+            var offsite = ReadOffsite(catalog.Store, all);
             var tasks = TaskSummaries.Read(catalog.Store, all);
             var states = all.Count == 0 ? null : await OrNull(catalog.Store.ReadStates()).ConfigureAwait(false);
             List<TableSummary> summaries = [];

@@ -70,8 +70,7 @@ internal sealed class OffsiteRecovery(
             var commit = ended!.Commit;
             var time = (commit.Time.ToUnixTimeMilliseconds() * 1000) - Epoch - cluster.ClockError - 1000;
             if (!tables.Concat(ended.Skipped).Contains(Idle) || tables.Count != ended.Tables)
-                journal.Report(CheckerName, $"The restore of {commit} has only the tables {string.Join(",
-                    ", tables)}.");
+                journal.Report(CheckerName, $"The restore of {commit} has only {string.Join(", ", tables)}.");
             await ledger.Check(cluster, tables, time, bucket.Objects[$"{timeline.Id}/{commit.Name()}"].At);
         }
         else if (damaged is not null && error.Contains(damaged, StringComparison.Ordinal) && tables is [])
