@@ -61,6 +61,9 @@ public sealed partial class DynamoSystem
     /// <summary>The node's actor system, such as <c>akka.tcp://dynamo@127.0.0.1:9001</c>.</summary>
     public string Address => ((ExtendedActorSystem)ActorSystem).Provider.DefaultAddress.ToString();
 
+    /// <summary>The remoting addresses of this node and its peers.</summary>
+    internal string[] Addresses => [Address, .. _wiring.State.Peers.Values.Select(static peer => peer.Address)];
+
     /// <summary>Completes when the node rejoins under its old name and its stored data is stale.</summary>
     /// <remarks>
     /// The host must stop the actor system, erase the store, write the returned changes and start a new actor system.

@@ -13,6 +13,9 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The node's current view of the cluster; null while it is down.</summary>
     ClusterView? View => null;
 
+    /// <summary>The remoting addresses of the node and its peers; none if they share a process.</summary>
+    string[] Addresses => [];
+
     /// <summary>The node's telemetry; null while it is down.</summary>
     NodeTelemetry? Telemetry => null;
 

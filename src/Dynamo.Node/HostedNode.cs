@@ -187,6 +187,7 @@ public sealed class HostedNode : IAsyncDisposable
                 port, options with { Port = dynamoDb }, [.. _config.DynamoDbAccessKeys.Select(AccessKeyOf)],
                 _config.Node.Settings, region).ConfigureAwait(false)
             : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings, region);
+        _dynamoDb.Service.FreeDiskBytes = () => (_storage.Engine as IDiskReserve)?.MeasureHeadroom();
         ConnectActorsToHttp();
         Ended = Supervise(port);
     }

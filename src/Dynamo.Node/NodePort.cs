@@ -44,6 +44,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     public NodeId Self => _node.Self;
     public Founding Founding => _node.Founding;
     public Ring Ring => _node.Ring;
+    public string[] Addresses => _node.Addresses;
     public ClusterView? View => _node.View;
     public virtual NodeTelemetry? Telemetry => _node.Telemetry;
     public virtual Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Dynamo.Node.Tests;
 
-/// <summary>Restores a destroyed cluster from a real S3 server.</summary>
+/// <summary>Off-site backups of real nodes.</summary>
 [Trait("Speed", "Slow")]
 public sealed class OffsiteDisasterTests(ITestOutputHelper output)
 {
@@ -57,6 +57,32 @@ public sealed class OffsiteDisasterTests(ITestOutputHelper output)
         Assert.Equal(0, checking.Balance + savings.Balance);
         Assert.Equal(checking.Transfers, savings.Transfers);
         Assert.Empty(_acknowledged.Where(at => at.Value < time).Select(static at => at.Key).Except(savings.Transfers));
+    }
+
+    [Fact]
+    public async Task A_copy_on_other_addresses_does_not_continue_the_timeline_of_a_stopped_cluster()
+    {
+        var root = Directory.CreateTempSubdirectory("dynamo-offsite-");
+        string[] settings =
+        [
+            $"dynamo.storage.folder={root.CreateSubdirectory("data")}",
+            $"dynamo.offsite.location={root.CreateSubdirectory("offsite")}",
+        ];
+        await Run("StartOffsite", "started_at");
+        await Run("CheckOffsite", "may be a copy");
+        root.Delete(recursive: true);
+
+        async Task Run(string operation, string expected)
+        {
+            await using var node = await TableNode.Start(settings);
+            await Eventually(expected, async () =>
+            {
+                using var body = new StringContent("{}");
+                body.Headers.Add("X-Amz-Target", $"DynamoAkkaReplication_1.{operation}");
+                using var response = await TableNode.Http.PostAsync(new Uri(node.Node.DynamoDbUrl), body);
+                return (await response.Content.ReadAsStringAsync()).Contains(expected);
+            });
+        }
     }
 
     private static async Task<string> Offsite(NodeProcesses nodes, params string[] line)

@@ -217,7 +217,7 @@ internal sealed partial class OffsiteCommand(Session session)
                 done.Skipped is [] ? null : $"These tables are NOT restored: {string.Join(", ", done.Skipped)}.",
                 "NOT restored: buckets, journals, stream records, table backups and replicas in other regions.",
                 request.EnablesTtl ? null : "TTL is disabled in the restored tables.",
-                "To protect a new cluster, run 'dynamo offsite start'.");
+                "To protect these tables, run 'dynamo offsite start' and 'dynamo offsite wait'.");
         });
         return command;
     }

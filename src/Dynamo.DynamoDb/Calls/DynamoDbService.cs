@@ -60,7 +60,7 @@ internal sealed class DynamoDbService
     /// <summary>A random id of this process, other than 0.</summary>
     public ulong Process { get; } = TableRuntime.NextUInt64() | 1;
 
-    /// <summary>Returns the free space on the node's disk, or null if it is unknown.</summary>
+    /// <summary>Returns the free disk space above the node's reserve, or null if it is unknown.</summary>
     public Func<long?> FreeDiskBytes { get; set; } = static () => null;
 
     public Histories Histories { get; }

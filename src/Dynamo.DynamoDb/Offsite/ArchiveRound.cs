@@ -181,6 +181,7 @@ internal sealed class ArchiveRound(
         await state.Change(store, current => current.Commit != commit ? current : current with
         {
             Error = null,
+            Addresses = Offsite.Addresses,
             Point = point is null ? current.Point : commit,
             Unprotected = [.. round.Unprotected().Union(point?.Unprotected() ?? current.Unprotected)],
             UnverifiedRound = kind == PointKind.Partial ? _round : current.UnverifiedRound,

@@ -8,8 +8,7 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <summary>The protocol level that introduced off-site backups.</summary>
     public const int Level = 10;
 
-    // Twice the largest default reserve, at which writes would be rejected.
-    private const long MinFreeBytes = 2L << 30;
+    private const long MinFreeBytes = 1L << 30;
     private const string StartAgain = "Start a new timeline with 'dynamo offsite start'.";
     private static readonly TimeSpan MaxBacklog = TimeSpan.FromHours(24), MinBacklog = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan RetryFor = TimeSpan.FromSeconds(15), RetryDelay = TimeSpan.FromMilliseconds(500);
@@ -25,6 +24,8 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     public bool Leads => IsConfigured && service.Node.View()?.FormatLevel >= Level
         && service.Node.BucketTypes.GetValueOrDefault(TableType.Name) is { IsActive: true }
         && PartWorkers.RankOf(service.Node, service.Node.Ring.PartitionOf(OffsiteState.Key)) == 0;
+
+    public string[] Addresses => (service.Node as IInternalNodePort)?.Addresses ?? [];
 
     private SweepStore Store => service.Store;
 
@@ -55,6 +56,8 @@ internal sealed class OffsiteBackups(DynamoDbService service)
     /// <exception cref="TimelineEndedException">The cluster must not write to it.</exception>
     public async Task<Timeline> OpenOwn(OffsiteState state, CancellationToken cancel)
     {
+        if (state.Addresses is [_, ..] && !state.Addresses.Intersect(Addresses).Any())
+            throw new TimelineEndedException($"All nodes have new addresses, so this may be a copy. {StartAgain}");
         await CheckGeneration(state).ConfigureAwait(false);
         var timeline = await Open(state.Timeline, cancel).ConfigureAwait(false);
         if (Settings.KeyFile is not null && !timeline.IsEncrypted)
@@ -68,7 +71,8 @@ internal sealed class OffsiteBackups(DynamoDbService service)
         {
             if ((await ReadState().ConfigureAwait(false))?.Commit != state.Commit) throw new TaskSupersededException();
             throw new TimelineEndedException(
-                $"Another cluster, of which this is a copy or the original, has continued the timeline. {StartAgain}");
+                "Another cluster, of which this is a copy or the original, has continued the timeline after "
+                + $"{OffsiteCommit.Show(state.ArchivedUntil)}. {StartAgain}");
         }
 
         if (!isUploaded && state.Commit is { } last) await timeline.PutCommit(last).ConfigureAwait(false);

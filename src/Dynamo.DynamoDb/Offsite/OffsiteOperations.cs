@@ -88,7 +88,11 @@ internal sealed class OffsiteOperations(ApiCall call)
         var clock = await Offsite.ReadClock().ConfigureAwait(false);
         var now = TableLog.TimeOf(clock);
         var id = await Timeline.Create(Offsite.Storage, Offsite.ReadKeys(), default).ConfigureAwait(false);
-        var state = new OffsiteState(id, location, clock.Generation, now) { Retention = Offsite.Settings.Retention };
+        var state = new OffsiteState(id, location, clock.Generation, now)
+        {
+            Retention = Offsite.Settings.Retention,
+            Addresses = Offsite.Addresses,
+        };
         if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
             .ConfigureAwait(false) is not null)
             return state.Summarize(now);
@@ -187,7 +191,7 @@ internal sealed class OffsiteOperations(ApiCall call)
             .Select(static table => table.Name).Intersect(targets.Values.Select(static table => table.Name));
         return taken.FirstOrDefault() is { } existing
             ? throw new OffsiteException(
-                $"The table {existing} exists, perhaps from an earlier restore. Use --table, and --as for another name.")
+                $"The table {existing} exists, perhaps from an earlier restore. Use --table with --as.")
             : state with { Tables = targets.Count, Skipped = skipped };
     }
 

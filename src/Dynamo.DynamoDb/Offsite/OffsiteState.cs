@@ -20,6 +20,9 @@ internal sealed record OffsiteState(string Timeline, string Location, long Gener
     /// <summary>The error of the last attempt to delete expired objects, or null.</summary>
     public string? ExpiryError { get; init; }
 
+    /// <summary>The addresses of the nodes in the last round. A cluster with none of them is a copy.</summary>
+    public string[] Addresses { get; init; } = [];
+
     public bool IsStopped { get; init; }
 
     /// <summary>The last commit, which may not have been uploaded yet; null before the first round.</summary>
