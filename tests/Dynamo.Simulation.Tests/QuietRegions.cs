@@ -1,3 +1,4 @@
+using Dynamo.DynamoDb;
 using static Dynamo.Simulation.SimulatedTime;
 
 namespace Dynamo.Simulation.Tests;
@@ -39,14 +40,17 @@ internal sealed class QuietRegions : RegionHooks
     public long Events => _regions.Sum(static region => region.Simulator.Events);
 
     public static void Run(SimulationEnvironment[] environments, Func<QuietRegions, Task> script) =>
-        Assert.True(SimulatedRuntime.OnOwnThread(() => new QuietRegions(environments).Run(script)), "It has not ended.");
+        Assert.True(SimulatedRuntime.OnOwnThread(() => new QuietRegions(environments).Run(script)), "It hangs.");
+
+    public static DynamoDbService ServiceOf(TableCluster region) =>
+        ((TableProcess)region.Simulator.Nodes[0].Layer!).Service;
 
     public static Task<ApiResponse> Put(TableCluster region, string table, int number, int bytes = 1) => region.Insist(
         "PutItem",
         new
         {
             TableName = table,
-            Item = new { pk = new { S = $"{number}" }, sk = new { S = "s" }, text = new { S = new string('x', bytes) } },
+            Item = new { pk = new { S = $"{number}" }, sk = new { S = "s" }, t = new { S = new string('x', bytes) } },
         });
 
     public static async Task<int> Count(TableCluster region, string table) =>
@@ -56,9 +60,13 @@ internal sealed class QuietRegions : RegionHooks
     public Task<string[]> Create(int count) => Task.WhenAll(Enumerable.Range(0, count).Select(async i =>
     {
         var table = new Requests(i == 0 ? GlobalTable.Name : $"table-{i}");
-        await East.Delay(i * Second / 10);
+        await East.Delay(i * Second / 50);
         await East.Insist("CreateTable", table.Create(hasIndex: false, hasStream: false));
         await East.Insist("UpdateTable", GlobalTable.ReplicaUpdate("Create", West, table.TableName));
+
+        // No write is in flight, so the test need not wait for a request timeout.
+        await ServiceOf(East).Catalog.Update(
+            table.TableName, static own => own with { Replicas = own.Replicas! with { IsStamped = true } });
         await East.Until(async () =>
             (await West.Insist("DescribeTable", table.Table())).Body.Text("Table", "TableStatus") == "ACTIVE");
         return table.TableName;

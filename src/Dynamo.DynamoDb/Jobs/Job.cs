@@ -29,6 +29,9 @@ internal sealed record JobStep(string? Kind, string Id, string Table, Func<Task<
     /// <summary>The identity within the job. Steps with one key run in turn, and a new key starts at once.</summary>
     public string Key { get; init; } = Id;
 
+    /// <summary>The pause after a failure, or null for <see cref="Job.RetryAfter"/>.</summary>
+    public TimeSpan? RetryAfter { get; init; }
+
     /// <summary>Whether the step ends the pause after the previous one.</summary>
     public bool IsUrgent { get; init; }
 

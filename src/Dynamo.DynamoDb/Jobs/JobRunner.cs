@@ -118,7 +118,7 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     {
         while (work is { IsDue: true, Step: { } step })
         {
-            var pause = job.RetryAfter ?? TimeSpan.Zero;
+            var pause = step.RetryAfter ?? job.RetryAfter ?? TimeSpan.Zero;
             var error = await Try(() => job.Slots.Run(Step, cancel)).ConfigureAwait(false);
             if (cancel.IsCancellationRequested) return;
             Report(work, $"{job.Activity} {step.Table}", error, job.WarnAfter);

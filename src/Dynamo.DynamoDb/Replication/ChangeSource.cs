@@ -3,6 +3,8 @@ namespace Dynamo.DynamoDb;
 /// <summary>Serves a peer's request for the next changes of the local replica.</summary>
 internal sealed class ChangeSource(LocalReplica local, PullRequest request)
 {
+    private const int ParallelReads = 16;
+
     private readonly Dictionary<Key, ItemImage> _images = [];
 
     private ulong Process => local.Service.Process;
@@ -15,10 +17,14 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
         if (request.Cursor is not { } cursor) return await StartCopy().ConfigureAwait(false);
         if (cursor.Shards.Length != table.History!.Log.Shards)
             throw ApiException.Validation("The cursor belongs to another log.");
+        if (request.Wanted is not null) return await ReadWanted(table, cursor).ConfigureAwait(false);
 
         // The log is read last, because the generation in its responses must be newer than all data.
         var copy = cursor.Copy is null ? null : await Copy(table, cursor.Copy).ConfigureAwait(false);
-        var current = await ReadRejected(table).ConfigureAwait(false);
+
+        // The change that deletes or shrinks a rejected item can be far beyond the cursor, which the item holds up.
+        var current = await ReadCurrent(table, (request.Rejected ?? []).Take(PullRequest.MaxRejected))
+            .ConfigureAwait(false);
         var slices = await Task.WhenAll(cursor.Shards.Select((at, shard) => ReadShard(table, shard, at)))
             .ConfigureAwait(false);
         if (cursor.Shards.Zip(slices).Any(static shard => shard.First.Page < shard.Second.Start))
@@ -30,13 +36,45 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
         var next = new ReplicaCursor([.. cursor.Shards.Zip(slices, After)], copy);
         var hasMore = copy is not null || slices.Any(static slice => slice.Pages.Length > 4)
             || next.Shards.Zip(slices).Any(static shard => shard.First.Page + 1 < shard.Second.End);
-        var set = (await local.Get().ConfigureAwait(false)).Replicas!;
-        var settings = set.Local().Level >= ReplicaSet.MergeLevel ? set.SettingsVersion : default;
-        return new ChangeBatch([.. _images.Values], next, hasMore, Process) { SettingsVersion = settings };
+        return await Respond(next, hasMore).ConfigureAwait(false);
     }
 
     private static ShardPosition After(ShardPosition at, LogSlice slice) =>
         slice.Pages is [.., var last] ? new(at.Page + slice.Pages.Length, ShardPosition.DigestOf(last)) : at;
+
+    // Only a version that is new and was written here is unlikely to have reached the caller another way.
+    private async Task<ChangeBatch> Respond(ReplicaCursor next, bool hasMore)
+    {
+        var set = (await local.Get().ConfigureAwait(false)).Replicas!;
+        var byOffered = _images.Values.ToLookup(image => request.TakesOffers && !StoredItem.IsMarker(image.Value())
+            && (image.Stamp().Replica != local.Id || request.Cursor!.Copy is not null));
+        return new ChangeBatch([.. byOffered[false]], next, hasMore, Process)
+        {
+            SettingsVersion = set.Local().Level >= ReplicaSet.MergeLevel ? set.SettingsVersion : default,
+            Offers = byOffered.Contains(true) ? Offers.Encode(byOffered[true]) : null,
+        };
+    }
+
+    // An offered key that is now absent had a marker, which the caller has applied.
+    private async Task<ChangeBatch> ReadWanted(TableDefinition table, ReplicaCursor cursor)
+    {
+        var (served, bytes) = (0, 0L);
+        foreach (var names in request.Wanted!.Value.Take(PullRequest.MaxWanted).Chunk(ParallelReads))
+        {
+            foreach (var (key, value) in await ReadCurrent(table, names).ConfigureAwait(false))
+            {
+                Add(key, value);
+                bytes += value.Body.Length;
+            }
+
+            served += names.Length;
+            if (bytes >= LogPage.MaxBytes) break;
+        }
+
+        await local.Read().ConfigureAwait(false);
+        if (request.Process != Process) await local.Verify(cursor).ConfigureAwait(false);
+        return await Respond(cursor, hasMore: false).ConfigureAwait(false) with { Served = served };
+    }
 
     // The scan begins after these ends were read, so the log has every change that the scan misses.
     private async Task<ChangeBatch> StartCopy()
@@ -55,22 +93,17 @@ internal sealed class ChangeSource(LocalReplica local, PullRequest request)
         return page.Next is { } next ? new CopyPosition(next.Partition.Index, next.After) : null;
     }
 
-    // The change that deletes or shrinks such an item can be far beyond the cursor, which the item holds up.
-    private async Task<List<(Key, Value)>> ReadRejected(TableDefinition table)
+    private async Task<List<(Key, Value)>> ReadCurrent(TableDefinition table, IEnumerable<ReadOnlyMemory<byte>> names)
     {
-        List<(Key, Value)> current = [];
-        foreach (var name in (request.Rejected ?? []).Take(PullRequest.MaxRejected))
-        {
-            if (Key.TryIn(table.Bucket, name.Span, out var key)
-                && await local.Store.Read(key).ConfigureAwait(false) is { } found)
-                current.Add((key, found.Siblings[0].Value!));
-        }
-
-        return current;
+        var keys = names.Select(name => ItemImage.KeyIn(table.Bucket, name.Span)).ToList();
+        var rows = await Task.WhenAll(keys.Select(key => local.Store.Read(key))).ConfigureAwait(false);
+        return [.. keys.Zip(rows).Where(static row => row.Second is not null)
+            .Select(static row => (row.First, row.Second!.Siblings[0].Value!))];
     }
 
     private async Task<LogSlice> ReadShard(TableDefinition table, int shard, ShardPosition at)
     {
+        if (request.Shards?.Contains(shard) == false) return new([], at.Page, at.Page, table.History!.Generation);
         var slice = await local.Log.Read(shard, at.Page, long.MaxValue).ConfigureAwait(false);
         if (slice.Generation != table.History!.Generation) await local.Read().ConfigureAwait(false);
         if (at.Page > slice.End) await local.DetachAfterRollback().ConfigureAwait(false);

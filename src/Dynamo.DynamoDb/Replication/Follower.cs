@@ -2,126 +2,136 @@ using System.Collections.Concurrent;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>Applies a peer's changes to the local replica. Several nodes may do so at once.</summary>
-internal sealed class Follower(LocalReplica local, Replica peer)
+/// <summary>Pulls a peer's changes into the local replica. Several nodes may do so at once.</summary>
+internal sealed class Follower
 {
-    private const int MaxKeysAtOnce = 128;
+    // Unlike a response, a request must arrive within a fixed time.
+    private const int MaxWantedBytes = 16 << 10;
 
     // The pause between two requests is this fraction of the time for which the peer has been idle.
-    private const int IdleDivisor = 16;
+    private const int IdleDivisor = 16, MaxRelayWaits = 5;
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100), MaxPause = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentQueue<ReadOnlyMemory<byte>> _rejected = [];
-    private ReplicaCursor? _cursor;
-    private ReadOnlyMemory<byte> _context;
+    private readonly LocalReplica _local;
+    private readonly Replica _peer;
+    private readonly StoredCursor _cursor;
+    private readonly ImageWriter _writer;
     private ulong _process;
-    private Stamp _mergedSettings;
-    private long _changedAt = local.Service.Time.GetTimestamp();
+    private long _changedAt;
+
+    public Follower(LocalReplica local, Replica peer)
+    {
+        _local = local;
+        _peer = peer;
+        _cursor = new StoredCursor(local, peer.Id);
+        _writer = new ImageWriter(local, peer, _cursor);
+        _changedAt = Time.GetTimestamp();
+        Sharing = new ShardSharing(local, peer.Id);
+    }
+
+    public ShardSharing Sharing { get; }
+
+    /// <summary>Whether the latest step has found no change.</summary>
+    public bool IsAtEnd { get; private set; }
+
+    private TimeProvider Time => _local.Service.Time;
 
     /// <summary>Applies the next batch of changes, and returns the time to wait before the following one.</summary>
     public async Task<TimeSpan> Step(CancellationToken cancel)
     {
         // The process stays unknown unless this step succeeds, so the cursor is read and verified after any failure.
-        var process = _process;
-        _process = 0;
-        if (process == 0)
+        var isShared = Sharing.IsOn;
+        var process = isShared ? 0 : _process;
+        (_process, IsAtEnd) = (0, false);
+        try
         {
-            var row = await local.ReadCursorRow(peer.Id).ConfigureAwait(false);
-            (_cursor, _context) = (LocalReplica.Decode<ReplicaCursor>(row), row?.Context ?? default);
+            if (process == 0) await _cursor.Load().ConfigureAwait(false);
+            _cursor.Shards = isShared ? Sharing.Choose(_cursor.Value) : null;
+            var set = (await _local.Get().ConfigureAwait(false)).Replicas!;
+            var isFirstCopy = await _local.FirstCopy.IsUnfinished(set).ConfigureAwait(false);
+            if (_cursor.Shards is [] || (isFirstCopy && !_local.FirstCopy.TryTake(set, _peer.Id))) return MaxPause / 2;
+            var pull = new PullRequest(_peer.Region, _cursor.Value, process)
+            {
+                Rejected = _writer.TakeRejected(),
+                Shards = _cursor.Shards,
+                TakesOffers = !isFirstCopy && set.MergesBySetting(),
+            };
+            return await Pull(pull, cancel).ConfigureAwait(false);
+        }
+        catch
+        {
+            _local.FirstCopy.Release(_peer.Id);
+            throw;
+        }
+    }
+
+    private async Task<TimeSpan> Pull(PullRequest pull, CancellationToken cancel)
+    {
+        var startedAt = Time.GetTimestamp();
+        var batch = await _local.Call<ChangeBatch>(_peer, pull).ConfigureAwait(false);
+        var pulling = Time.GetElapsedTime(startedAt);
+
+        // A copy waits until the sharing has ended, because its source must first check all shards for a rollback.
+        if (pull.Shards is not null && batch.Next.Copy is not null) return MaxPause;
+        if (!await _writer.Apply(batch, cancel).ConfigureAwait(false)) return MinPause;
+        var applying = Time.GetElapsedTime(startedAt) - pulling;
+        if (batch.Offers is not null && !await FetchOffered(batch, cancel).ConfigureAwait(false)) return MinPause;
+        IsAtEnd = _cursor.IsAt(batch.Next);
+        if (!IsAtEnd)
+        {
+            if (!await _cursor.Advance(batch.Next).ConfigureAwait(false)) return MinPause;
+            _changedAt = Time.GetTimestamp();
+
+            // A peer that makes offers can also read single shards.
+            if (pull.TakesOffers) Sharing.OnStep(pull, batch, pulling, applying);
         }
 
-        var pull = new PullRequest(peer.Region, _cursor, process);
-        if (!_rejected.IsEmpty) pull = pull with { Rejected = [.. _rejected] };
-        _rejected.Clear();
-        var batch = await local.Call<ChangeBatch>(peer, pull).ConfigureAwait(false);
-        if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion).ConfigureAwait(false);
-        foreach (var images in batch.Images.Chunk(MaxKeysAtOnce))
-            if (!await Apply(images, cancel).ConfigureAwait(false)) return MinPause;
-        if (!await Advance(batch.Next).ConfigureAwait(false)) return MinPause;
-        _process = batch.Process;
-        var idle = local.Service.Time.GetElapsedTime(_changedAt).Ticks;
+        if (pull.Shards is null) _process = batch.Process;
+        var idle = Time.GetElapsedTime(_changedAt).Ticks;
         return TimeSpan.FromTicks(batch.HasMore ? 0 : Math.Clamp(idle / IdleDivisor, MinPause.Ticks, MaxPause.Ticks));
     }
 
-    private static Key KeyOf(TableDefinition table, ItemImage image) =>
-        Key.TryIn(table.Bucket, image.Name.Span, out var key) ? key : throw ApiException.Internal("A key is invalid.");
-
-    // An item that was written after the peer had disabled TTL must not meet the earlier setting here.
-    private async Task MergeSettings(Stamp version)
+    // Returns false if the batch is outdated.
+    private async Task<bool> FetchOffered(ChangeBatch offering, CancellationToken cancel)
     {
-        if (!version.Beats(_mergedSettings)) return;
-        await local.Sync(peer).ConfigureAwait(false);
-        await local.Service.Catalog.Settle(local.Name).ConfigureAwait(false);
-        _mergedSettings = version;
-    }
+        var table = await _local.Get().ConfigureAwait(false);
+        var missing = await Missing(Offers.Decode(table.Bucket, offering.Offers), cancel).ConfigureAwait(false);
 
-    // Returns false if another follower has advanced the cursor, or the peer has been removed.
-    private async Task<bool> Apply(ItemImage[] images, CancellationToken cancel)
-    {
-        var table = await local.Get().ConfigureAwait(false);
-        while (images.Length > 0)
+        // A relayed write is probably on its way from its writer, so it is not fetched while such writes arrive.
+        for (var waits = 0; waits < MaxRelayWaits && offering.Next.Copy is null && missing.Exists(IsRelayed); waits++)
         {
-            ConcurrentQueue<(ItemImage Image, ItemRow Row)> newer = [];
-            await SweepStore.ForEach(images, async image =>
-            {
-                var row = await local.Service.Items.ReadRow(KeyOf(table, image), SweepStore.Timeout, isExact: true)
-                    .ConfigureAwait(false);
-                if (image.Stamp().Beats(row.Stamp)) newer.Enqueue((image, row));
-            }, cancel).ConfigureAwait(false);
-            if (newer.IsEmpty) return true;
+            var before = missing.Count;
+            await Task.Delay(MaxPause, Time, cancel).ConfigureAwait(false);
+            missing = await Missing(missing, cancel).ConfigureAwait(false);
+            if (missing.Count == before) break;
+        }
 
-            // A marker stays until the cursor has passed every lower version. So if the cursor is unchanged after the
-            // reads, an absent key does not stand for a delete that has already beaten its image.
-            var cursor = await local.ReadCursorRow(peer.Id).ConfigureAwait(false);
-            if (!_context.Span.SequenceEqual((cursor?.Context ?? default).Span)) return false;
-            if (!(await local.Get().ConfigureAwait(false)).Replicas!.Follows(peer.Id)) return false;
-
-            ConcurrentQueue<ItemImage> conflicts = [];
-            await SweepStore.ForEach(newer, async next =>
-            {
-                if (!await Write(next.Image, next.Row).ConfigureAwait(false)) conflicts.Enqueue(next.Image);
-            }, cancel).ConfigureAwait(false);
-            images = [.. conflicts];
+        while (missing.Count > 0)
+        {
+            var bytes = 0;
+            var names = missing.Select(static offer => new ReadOnlyMemory<byte>(offer.Key.Name.ToArray()))
+                .Take(PullRequest.MaxWanted).TakeWhile((name, i) => (bytes += name.Length) <= MaxWantedBytes || i == 0);
+            var fetch = new PullRequest(_peer.Region, offering.Next, offering.Process) { Wanted = [.. names] };
+            var batch = await _local.Call<ChangeBatch>(_peer, fetch).ConfigureAwait(false);
+            if (batch.Served < 1 || !await _writer.Apply(batch, cancel).ConfigureAwait(false)) return false;
+            missing.RemoveRange(0, batch.Served);
         }
 
         return true;
+
+        bool IsRelayed((Key Key, Stamp Stamp) offer) =>
+            offer.Stamp.Replica != _peer.Id && table.Replicas!.Follows(offer.Stamp.Replica);
     }
 
-    // The item is not validated, because an index that its writer did not have must not stop replication.
-    private async Task<bool> Write(ItemImage image, ItemRow row)
+    private async Task<List<(Key Key, Stamp Stamp)>> Missing(
+        List<(Key Key, Stamp Stamp)> offers, CancellationToken cancel)
     {
-        var table = await local.Get().ConfigureAwait(false);
-        var key = KeyOf(table, image);
-        var value = StoredItem.WithTerms(table, image.Value());
-        var isReported = image.Stamp().IsExpiry && table.Replicas!.ReportsExpiry(image.Stamp(), isOwn: false);
-        var capture = table.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
-        try
+        ConcurrentQueue<(Key, Stamp)> missing = [];
+        await SweepStore.ForEach(offers, async offer =>
         {
-            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture).ConfigureAwait(false))
-                return false;
-        }
-        catch (ApiException error) when (error.Code == "ValidationException" && StoredItem.TryDecode(value) is { } item)
-        {
-            if (table.Replicas!.Find(peer.Id)?.Level >= ReplicaSet.MergeLevel) _rejected.Enqueue(image.Name);
-            throw ApiException.Validation(
-                $"{table.Region} cannot store the item {table.KeyAttributesOf(item)}. {error.Message} "
-                + $"Raise its max-value-bytes, or delete or shrink the item in {peer.Region}.");
-        }
-
-        // A slow write can take effect behind the backfill of a new index.
-        var current = await local.Get().ConfigureAwait(false);
-        if (current.LastIndexId > table.LastIndexId && await local.Store.Read(key).ConfigureAwait(false) is { } found)
-            await Reindexing.Correct(local.Store, current, new KeyedValue(key, found)).ConfigureAwait(false);
-        return true;
-    }
-
-    private async Task<bool> Advance(ReplicaCursor next)
-    {
-        if (_cursor is { Copy: null } && next.Copy is null && _cursor.Shards.SequenceEqual(next.Shards)) return true;
-        var value = new Value { Body = TableCodec.Serialize(next) };
-        if (await local.Store.CompareAndSet(LocalReplica.KeyOf(local.Id, peer.Id), _context, value)
-            .ConfigureAwait(false) is not { } stored) return false;
-        (_cursor, _context, _changedAt) = (next, stored.Context, local.Service.Time.GetTimestamp());
-        return true;
+            var found = await _local.Store.Read(offer.Key).ConfigureAwait(false);
+            if (found is null || offer.Stamp.Beats(ItemRow.Of(found).Stamp)) missing.Enqueue(offer);
+        }, cancel).ConfigureAwait(false);
+        return [.. missing];
     }
 }

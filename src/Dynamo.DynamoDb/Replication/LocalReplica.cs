@@ -21,9 +21,10 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
 
     public ulong Id => table.Replicas!.Self;
 
-    /// <summary>Returns the key of a replica's cursor for a peer, or with its own id, of its status.</summary>
-    public static Key KeyOf(ulong replica, ulong peer) =>
-        Key.OfSorted(TableType.Name, "replication", $"{replica:x16}", $"{peer:x16}");
+    public FirstCopy FirstCopy => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
+    /// <inheritdoc cref="ReplicaSignals.KeyOf"/>
+    public static Key KeyOf(ulong replica, ulong peer) => ReplicaSignals.KeyOf(replica, peer);
 
     /// <summary>Decodes a cursor or a status, or returns null if the key has none.</summary>
     public static T? Decode<T>(Found? found)
@@ -57,6 +58,11 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
         {
             Replicas = change(Require(current).Replicas!).AtLevel(service.Node.View()?.FormatLevel ?? 0),
         });
+
+    /// <inheritdoc cref="ReplicaSignals.NodesOf"/>
+    public List<NodeId> Nodes() => Store.Signals.NodesOf(table);
+
+    public void Signal(ReplicaSignal signal, ulong? peer = null) => Store.Signals.Send(table, signal, peer);
 
     public Task<Found?> ReadCursorRow(ulong peer) => Store.Read(KeyOf(Id, peer));
 
@@ -96,10 +102,12 @@ internal sealed class LocalReplica(DynamoDbService service, TableDefinition tabl
     public Task DetachAfterRollback() => Change(static set => set.Detach("its cluster was rolled back"));
 
     /// <summary>Exchanges the lists of replicas and the settings with a peer, and returns its report.</summary>
-    public async Task<ReplicaReport> Sync(Replica peer, bool drains = false)
+    public async Task<ReplicaReport> Sync(Replica peer, bool drains = false, bool isIdle = false)
     {
+        if (drains) Signal(ReplicaSignal.Needed);
         var own = ReplicaReport.Of(await Read().ConfigureAwait(false));
-        var report = await Call<ReplicaReport>(peer, new SyncRequest(peer.Region, own, drains)).ConfigureAwait(false);
+        var request = new SyncRequest(peer.Region, own, drains) { IsIdle = isIdle };
+        var report = await Call<ReplicaReport>(peer, request).ConfigureAwait(false);
         await Merge(report).ConfigureAwait(false);
         return report;
     }

@@ -24,7 +24,12 @@ internal sealed record ProbeRequest(string To, ImmutableArray<string> Onward, bo
 internal sealed record JoinRequest(string To, ReplicaReport Caller) : PeerRequest(To);
 
 /// <summary>Exchanges reports. The response is the peer's <see cref="ReplicaReport"/>, after it has merged.</summary>
-internal sealed record SyncRequest(string To, ReplicaReport Caller, bool Drains) : PeerRequest(To);
+internal sealed record SyncRequest(string To, ReplicaReport Caller, bool Drains) : PeerRequest(To)
+{
+    /// <summary>Whether the caller has nothing new, so that an idle peer may stay idle; from level 10.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsIdle { get; init; }
+}
 
 /// <summary>Reads the changes after a cursor. The response is a <see cref="ChangeBatch"/>.</summary>
 /// <param name="To">The region.</param>
@@ -32,12 +37,24 @@ internal sealed record SyncRequest(string To, ReplicaReport Caller, bool Drains)
 /// <param name="Process">The <see cref="ChangeBatch.Process"/> that has just returned the cursor, or 0.</param>
 internal sealed record PullRequest(string To, ReplicaCursor? Cursor, ulong Process) : PeerRequest(To)
 {
-    /// <summary>The most keys in <see cref="Rejected"/>.</summary>
-    public const int MaxRejected = 16;
+    /// <summary>The most keys in <see cref="Rejected"/> and in <see cref="Wanted"/>.</summary>
+    public const int MaxRejected = 16, MaxWanted = 512;
 
     /// <summary>The keys whose images the caller could not store, and wants in their current version.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ImmutableArray<ReadOnlyMemory<byte>>? Rejected { get; init; }
+
+    /// <summary>The shards to read, or null for all; from level 10.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ImmutableArray<int>? Shards { get; init; }
+
+    /// <summary>Whether the response may have <see cref="ChangeBatch.Offers"/>; from level 10.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesOffers { get; init; }
+
+    /// <summary>The offered keys whose current versions the caller wants instead of changes, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ImmutableArray<ReadOnlyMemory<byte>>? Wanted { get; init; }
 }
 
 /// <summary>Runs a call of the DynamoDB API on a replica. The response is a string with its JSON.</summary>
@@ -96,11 +113,22 @@ internal sealed record ChangeBatch(ImmutableArray<ItemImage> Images, ReplicaCurs
     /// <summary>The peer's <see cref="ReplicaSet.SettingsVersion"/> after it read the images, from level 10.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Stamp SettingsVersion { get; init; }
+
+    /// <summary>The encoded <see cref="DynamoDb.Offers"/> of the versions that the caller may have, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public byte[]? Offers { get; init; }
+
+    /// <summary>The number of the first <see cref="PullRequest.Wanted"/> keys that the images cover.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Served { get; init; }
 }
 
 /// <summary>The name of a key, and its item or marker as it is stored, without index terms.</summary>
 internal sealed record ItemImage(ReadOnlyMemory<byte> Name, ReadOnlyMemory<byte> Payload)
 {
+    public static Key KeyIn(string bucket, ReadOnlySpan<byte> name) =>
+        Key.TryIn(bucket, name, out var key) ? key : throw ApiException.Serialization("A key is invalid.");
+
     public Value Value() => new() { Body = Payload };
 
     public Stamp Stamp() => StoredItem.StampOf(Value());

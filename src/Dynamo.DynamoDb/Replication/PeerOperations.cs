@@ -74,6 +74,7 @@ internal static class PeerOperations
     {
         var local = Open(call, name, await call.Catalog.Read(name).ConfigureAwait(false), request);
         var caller = request.Ids!.Caller;
+        if (!request.IsIdle) local.Signal(ReplicaSignal.Needed);
         await local.Merge(request.Caller).ConfigureAwait(false);
         var ends = request.Drains ? await local.Drain().ConfigureAwait(false) : [];
         var cursor = await local.ReadCursor(caller).ConfigureAwait(false);

@@ -12,6 +12,9 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
 {
     private static readonly TimeSpan MaxRetention = TimeSpan.FromHours(24), StaleAfter = TimeSpan.FromMinutes(1);
 
+    /// <inheritdoc cref="ReplicaPace.Cycle"/>
+    public TimeSpan Cycle { get; init; }
+
     public static Key KeyOf(ReplicaSet set) => LocalReplica.KeyOf(set.Self, set.Self);
 
     public static async Task<ReplicaStatus?> Read(SweepStore store, ReplicaSet set) =>
@@ -40,7 +43,7 @@ internal sealed record ReplicaStatus(DateTimeOffset At, ImmutableArray<PeerStatu
         {
             status = await Read(store, set).ConfigureAwait(false);
             error = status is null ? "Replication has not started. Every node needs dynamo.dynamodb.peers."
-                : now - status.At > StaleAfter
+                : now - status.At > StaleAfter + status.Cycle
                     ? $"No node has reported since {status.At:u}. Every node needs dynamo.dynamodb.peers."
                 : status.Error;
         }
@@ -80,27 +83,42 @@ internal sealed record PeerStatus(ulong Id, DateTimeOffset At)
     /// <summary>A fault that the peer's report shows, or null. It is not reported back to the peer.</summary>
     public string? RemoteError { get; init; }
 
-    public bool MayBeLost() => At - ContactAt > TimeSpan.FromMinutes(5);
+    /// <summary>The number of consecutive exchanges that have failed.</summary>
+    public int Failures { get; init; }
+
+    /// <summary>The time of the first of them, or null. An idle table's last contact can be minutes earlier.</summary>
+    public DateTimeOffset? FailingSince { get; init; }
+
+    public bool MayBeLost() => At - (FailingSince ?? ContactAt) > TimeSpan.FromMinutes(5);
 
     public double LagSeconds() => Math.Max(0, (At - (BehindSince ?? At)).TotalSeconds);
 
     /// <summary>Exchanges reports with a peer, and measures its lag even if that fails.</summary>
-    public async Task<PeerStatus> Refresh(LocalReplica local, Replica peer)
+    public async Task<PeerStatus> Refresh(LocalReplica local, Replica peer, bool isIdle)
     {
         PeerStatus next;
         try
         {
-            var report = await local.Sync(peer).ConfigureAwait(false);
+            var report = await local.Sync(peer, isIdle: isIdle).ConfigureAwait(false);
             var now = local.Service.Time.GetUtcNow();
             next = this with { Cursor = report.Cursor, InboundLagSeconds = report.LagSeconds, ContactAt = now };
             next = next with { Error = null, RemoteError = FaultOf(peer, report, local.Service.MaxValueBytes) };
+            next = next with { Failures = 0, FailingSince = null };
         }
         catch (ApiException error)
         {
-            next = this with { InboundLagSeconds = null, Error = error.Message };
+            next = this with { InboundLagSeconds = null, Error = error.Message, Failures = Failures + 1 };
+            next = next with { FailingSince = FailingSince ?? local.Service.Time.GetUtcNow() };
         }
 
-        return await next.Measure(local.Log, local.Service.Time.GetUtcNow()).ConfigureAwait(false);
+        try
+        {
+            return await next.Measure(local.Log, local.Service.Time.GetUtcNow()).ConfigureAwait(false);
+        }
+        catch (ApiException error)
+        {
+            return next with { Error = next.Error ?? error.Message };
+        }
     }
 
     public PeerSummary Summarize(Replica peer, int partitions) => new(peer.Region, peer.Status())

@@ -2,57 +2,137 @@ using System.Collections.Concurrent;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>The background work of one replica. Each job has its own loop, so a slow peer delays no other.</summary>
-/// <param name="local">The replica.</param>
-/// <param name="leads">Returns whether this node is still the one to do the work.</param>
-/// <param name="cancel">Stops the work.</param>
-internal sealed class ReplicaWorker(LocalReplica local, Func<bool> leads, CancellationToken cancel)
+/// <summary>The steps of one replica on one node. Each repeats by itself, so a slow peer delays no other.</summary>
+internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaSet first)
 {
-    private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(2), RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan LogAfter = TimeSpan.FromSeconds(10), LogEvery = TimeSpan.FromMinutes(10);
 
-    private readonly HashSet<(Job, ulong)> _started = [];
-    private readonly ConcurrentDictionary<(Job Job, ulong Replica), string?> _errors = [];
     private readonly ConcurrentDictionary<ulong, PeerStatus> _peers = [];
+    private readonly Dictionary<ulong, Follower> _followers = [];
     private readonly MarkerRemoval _markers = new(local);
-    private volatile ReplicaSet? _set;
-    private volatile bool _isStopped;
+    private volatile ReplicaSet _set = first;
+    private long _changedAt = local.Service.Time.GetTimestamp();
 
-    private enum Job
+    private enum Kind
     {
-        Supervise,
+        Status,
         Lifecycle,
         Markers,
         Sync,
         Follow,
     }
 
+    public ReplicaPace Pace { get; } = new(local.Store, key => local.Service.Jobs.Wake(job, key));
+
+    public bool Leads => local.Nodes() is [var leader, ..] && leader == local.Service.Node.Self;
+
+    /// <summary>Whether the replica's cursors and status have been deleted.</summary>
+    public bool IsGone { get; private set; }
+
     private TimeProvider Time => local.Service.Time;
 
-    /// <summary>Runs until the replica is gone or another node takes over. It throws nothing.</summary>
-    public Task Run() => Repeat(Job.Supervise, local.Id, Supervise);
+    private JobRunner Jobs => local.Service.Jobs;
 
-    private async Task<TimeSpan> Supervise()
+    // This ends well before the peers that were woken become idle again.
+    private bool HasNews => Time.GetElapsedTime(Volatile.Read(ref _changedAt)) < local.Store.Limits.IdleAfter / 3;
+
+    /// <summary>Returns the steps for the replicas that a poll has listed.</summary>
+    public IEnumerable<JobStep> Steps(ReplicaSet set, CancellationToken cancel)
     {
-        if (await ReadReplicas().ConfigureAwait(false) is not { } set) return TimeSpan.Zero;
-        _set = set;
-        var row = await local.Store.Read(ReplicaStatus.KeyOf(set)).ConfigureAwait(false);
-        var stored = LocalReplica.Decode<ReplicaStatus>(row);
-        Start(Job.Lifecycle, local.Id, Advance);
-        Start(Job.Markers, local.Id, RemoveMarkers);
+        Adopt(set);
+        yield return Step(Kind.Status, local.Id, StoreStatus);
+        yield return Step(Kind.Lifecycle, local.Id, () => Advance(cancel));
+        var markers = Step(Kind.Markers, local.Id, () => RemoveMarkers(cancel));
+        yield return markers with { RetryAfter = local.Store.Limits.RemoveMarkersEvery };
         foreach (var peer in set.Peers())
         {
-            _peers.TryAdd(peer.Id, stored?.Of(peer.Id) ?? new PeerStatus(peer.Id, Time.GetUtcNow()));
-            Start(Job.Sync, peer.Id, () => Sync(peer));
+            yield return Step(Kind.Sync, peer.Id, () => Sync(peer)) with { RetryAfter = SteadyInterval };
             if (set.Local().State == ReplicaState.Joining) continue;
-            var follower = new Follower(local, peer);
-            Start(Job.Follow, peer.Id, () => follower.Step(cancel));
+            var follower = _followers.GetValueOrDefault(peer.Id) ?? (_followers[peer.Id] = new Follower(local, peer));
+            yield return Step(Kind.Follow, peer.Id, () => Follow(peer, follower, cancel), follower.Sharing);
         }
+    }
 
-        var status = new ReplicaStatus(
-            Time.GetUtcNow(), [.. set.Peers().Select(StatusOf)], _markers.Pending, ErrorOf(Job.Lifecycle, local.Id));
-        var value = new Value { Body = TableCodec.Serialize(status) };
+    /// <summary>Returns the step that cleans up after a replica that is no longer listed.</summary>
+    public JobStep LastStep() => Step(Kind.Status, local.Id, StoreStatus) with { IsUrgent = true };
+
+    public IEnumerable<(string Signal, Action Receive)> Receivers()
+    {
+        yield return (ReplicaSignals.NameOf(ReplicaSignal.Written, local.Id), OnChange);
+        yield return (ReplicaSignals.NameOf(ReplicaSignal.Needed, local.Id), Pace.Wake);
+        foreach (var (peer, follower) in _followers)
+        {
+            yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), follower.Sharing.OnBusy);
+            yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), Pace.Wake);
+        }
+    }
+
+    private string KeyOf(Kind kind, ulong replica) => $"{local.Id:x} {kind} {replica:x}";
+
+    private string? ErrorOf(Kind kind, ulong replica) => Jobs.ErrorOf(job, KeyOf(kind, replica));
+
+    private JobStep Step(Kind kind, ulong replica, Func<Task<TimeSpan>> run, ShardSharing? sharing = null)
+    {
+        var key = KeyOf(kind, replica);
+        return new JobStep(null, key, local.Name, async () =>
+        {
+            // Another node's measurements will be newer than these.
+            if (!Leads) _peers.Clear();
+            try
+            {
+                var normal = IsAssigned() ? await run().ConfigureAwait(false) : TimeSpan.Zero;
+                var pause = Pace.PauseOf(key, normal, IsAssigned);
+
+                // In an idle replica's turn, the status is stored after the measurements.
+                return kind == Kind.Status && pause > normal ? pause + SteadyInterval : pause;
+            }
+            catch
+            {
+                Pace.Wake();
+                throw;
+            }
+        });
+
+        bool IsAssigned() => (Leads || sharing?.IsOn == true) && (replica == local.Id || _set.Follows(replica));
+    }
+
+    private void Adopt(ReplicaSet set)
+    {
+        var old = _set;
+        _set = set;
+        if (!old.Members.SequenceEqual(set.Members) || old.SettingsVersion != set.SettingsVersion
+            || !VersionsOf(old).SequenceEqual(VersionsOf(set))) OnChange();
+        if (ReplicaLifecycle.IsDue(set) && !ReplicaLifecycle.IsDue(old))
+            Jobs.Wake(job, KeyOf(Kind.Lifecycle, local.Id));
+
+        // An older node sends no signals.
+        if ((ReplicaLifecycle.IsDue(set) || !set.MergesBySetting()) && Leads) Pace.Wake();
+
+        static IEnumerable<Stamp> VersionsOf(ReplicaSet set) => (set.Overrides ?? []).Select(static own => own.Version);
+    }
+
+    private void OnChange()
+    {
+        var hadNews = HasNews;
+        Volatile.Write(ref _changedAt, Time.GetTimestamp());
+        Pace.Wake();
+        if (hadNews) return;
+        foreach (var peer in _set.Peers()) Jobs.Wake(job, KeyOf(Kind.Sync, peer.Id));
+    }
+
+    private async Task<TimeSpan> StoreStatus()
+    {
+        if (await ReadReplicas().ConfigureAwait(false) is not { } set) return SteadyInterval;
+        if (!set.Members.SequenceEqual(_set.Members)) Jobs.Wake();
+        Adopt(set);
+        var row = await local.Store.Read(ReplicaStatus.KeyOf(set)).ConfigureAwait(false);
+        var stored = LocalReplica.Decode<ReplicaStatus>(row);
+        var peers = set.Peers().Select(peer => StatusOf(peer, stored))
+            .Select(known => known with { Error = known.Error ?? ErrorOf(Kind.Follow, known.Id) });
+        var status =
+            new ReplicaStatus(Time.GetUtcNow(), [.. peers], _markers.Pending, ErrorOf(Kind.Lifecycle, local.Id));
+        var value = new Value { Body = TableCodec.Serialize(status with { Cycle = Pace.Cycle }) };
         await local.Store.CompareAndSet(ReplicaStatus.KeyOf(set), row?.Context ?? default, value).ConfigureAwait(false);
         return set.Local().State == ReplicaState.Joining ? BusyInterval : SteadyInterval;
     }
@@ -66,83 +146,52 @@ internal sealed class ReplicaWorker(LocalReplica local, Func<bool> leads, Cancel
         }
         catch (ApiException error) when (error.Code == LocalReplica.GoneCode)
         {
-            _isStopped = true;
-            foreach (var key in (_set?.Members ?? []).Select(member => LocalReplica.KeyOf(local.Id, member.Id)))
+            foreach (var key in _set.Members.Select(member => LocalReplica.KeyOf(local.Id, member.Id)))
             {
                 if (await local.Store.Read(key).ConfigureAwait(false) is { } row)
                     await local.Store.CompareAndSet(key, row.Context, null).ConfigureAwait(false);
             }
 
+            IsGone = true;
+            Jobs.Wake();
             return null;
         }
     }
 
-    private async Task<TimeSpan> Advance()
+    private async Task<TimeSpan> Advance(CancellationToken cancel)
     {
-        if (ReplicaLifecycle.IsDue(_set!)) await new ReplicaLifecycle(local).Step(cancel).ConfigureAwait(false);
+        if (!ReplicaLifecycle.IsDue(_set)) return SteadyInterval;
+        await new ReplicaLifecycle(local).Step(cancel).ConfigureAwait(false);
         return BusyInterval;
     }
 
-    private async Task<TimeSpan> RemoveMarkers() =>
-        !ReplicaLifecycle.IsDue(_set!) && await _markers.Run(cancel).ConfigureAwait(false)
+    private async Task<TimeSpan> RemoveMarkers(CancellationToken cancel) =>
+        !ReplicaLifecycle.IsDue(_set) && await _markers.Run(cancel).ConfigureAwait(false)
             ? TimeSpan.Zero
             : local.Store.Limits.RemoveMarkersEvery;
 
+    private async Task<TimeSpan> Follow(Replica peer, Follower follower, CancellationToken cancel)
+    {
+        var startedAt = Time.GetTimestamp();
+        var pause = await follower.Step(cancel).ConfigureAwait(false);
+        if (follower.IsAtEnd) return pause + Pace.BackoffOf(KeyOf(Kind.Follow, peer.Id), startedAt);
+        if (Leads) Pace.Wake();
+        return pause;
+    }
+
     private async Task<TimeSpan> Sync(Replica peer)
     {
-        _peers[peer.Id] = await _peers[peer.Id].Refresh(local, peer).ConfigureAwait(false);
-        return SteadyInterval;
+        var known = _peers.GetValueOrDefault(peer.Id)
+            ?? StatusOf(peer, await ReplicaStatus.Read(local.Store, _set).ConfigureAwait(false));
+        var startedAt = Time.GetTimestamp();
+        var isIdle = !HasNews && known.BehindSince is null && _set.MergesBySetting();
+        var next = _peers[peer.Id] = await known.Refresh(local, peer, isIdle).ConfigureAwait(false);
+        if (next.BehindSince is not null) Pace.Wake();
+        if (next.Failures == 2) job.CheckAll();
+        return (next.Error ?? next.RemoteError) is { } fault ? throw ApiException.Unavailable(fault)
+            : SteadyInterval + Pace.BackoffOf(KeyOf(Kind.Sync, peer.Id), startedAt);
     }
 
-    private PeerStatus StatusOf(Replica peer) => _peers[peer.Id] is var known && known.Error is null
-        ? known with { Error = ErrorOf(Job.Follow, peer.Id) ?? ErrorOf(Job.Sync, peer.Id) }
-        : known;
-
-    private string? ErrorOf(Job job, ulong replica) => _errors.GetValueOrDefault((job, replica));
-
-    private void Start(Job job, ulong replica, Func<Task<TimeSpan>> step)
-    {
-        if (_started.Add((job, replica))) _ = Repeat(job, replica, step);
-    }
-
-    // A step returns the time until the next one.
-    private async Task Repeat(Job job, ulong replica, Func<Task<TimeSpan>> step)
-    {
-        var (succeededAt, logAt) = (Time.GetTimestamp(), LogAfter);
-        while (Continues() && (replica == local.Id || _set!.Follows(replica)))
-        {
-            var pause = job == Job.Markers ? local.Store.Limits.RemoveMarkersEvery : RetryInterval;
-            try
-            {
-                pause = await step().ConfigureAwait(false);
-                _errors[(job, replica)] = null;
-            }
-            catch (Exception error)
-            {
-                _errors[(job, replica)] = error.Message;
-            }
-
-            // Restarts cause brief errors, so only lasting ones are logged.
-            var fault = ErrorOf(job, replica)
-                ?? (job == Job.Sync ? _peers[replica].Error ?? _peers[replica].RemoteError : null);
-            if (fault is null)
-            {
-                (succeededAt, logAt) = (Time.GetTimestamp(), pause + LogAfter);
-            }
-            else if (Time.GetElapsedTime(succeededAt) >= logAt && Continues())
-            {
-                logAt += LogEvery;
-                local.Service.Warn($"The replication of {local.Name} is held up: {fault}");
-            }
-
-            await Task.Delay(pause, Time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    // Once one loop has stopped, all do, and a new worker starts them again.
-    private bool Continues()
-    {
-        if (cancel.IsCancellationRequested || !leads()) _isStopped = true;
-        return !_isStopped;
-    }
+    private PeerStatus StatusOf(Replica peer, ReplicaStatus? stored) =>
+        _peers.GetOrAdd(peer.Id, stored?.Of(peer.Id) ?? new PeerStatus(peer.Id, Time.GetUtcNow()));
 }

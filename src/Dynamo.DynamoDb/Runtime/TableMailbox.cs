@@ -6,6 +6,9 @@ namespace Dynamo.DynamoDb;
 /// <param name="send">Sends a message to another node; called from any thread.</param>
 internal sealed class TableMailbox(TimeProvider time, ulong seed, Action<NodeId, Message> send)
 {
+    // A signal travels as the invalidation of a name that no table can have, and is not confirmed.
+    private const char SignalPrefix = '!';
+
     private readonly Lock _lock = new();
     private readonly CatalogInvalidations _invalidations = new(new Prng(seed));
     private readonly Dictionary<RequestId, TaskCompletionSource> _waiting = [];
@@ -16,6 +19,17 @@ internal sealed class TableMailbox(TimeProvider time, ulong seed, Action<NodeId,
 
     /// <summary>The number of times that this process has seen <see cref="Observation.TableGroupForced"/>.</summary>
     public int ForcedGroups => Volatile.Read(ref _forcedGroups);
+
+    /// <summary>The receivers of each <see cref="Signal"/>, which must not block, or null.</summary>
+    public ILookup<string, Action>? Receivers { get; set; }
+
+    /// <summary>Sends a signal to a node, which may be this one. It needs protocol level 10.</summary>
+    public void Signal(NodeId self, NodeId to, string name)
+    {
+        var signal = new CatalogInvalidate(default, SignalPrefix + name);
+        if (to == self) OnMessage(self, signal);
+        else send(to, signal);
+    }
 
     public void OnGroupForced() => Interlocked.Increment(ref _forcedGroups);
 
@@ -61,6 +75,9 @@ internal sealed class TableMailbox(TimeProvider time, ulong seed, Action<NodeId,
         {
             case ClientsActive notice:
                 Clients.OnNotice(notice);
+                break;
+            case CatalogInvalidate { Table: [SignalPrefix, .. var name] }:
+                foreach (var receive in Receivers?[name] ?? []) receive();
                 break;
             case CatalogInvalidate request:
                 var effects = new Effects();

@@ -14,6 +14,15 @@ internal sealed record SweepLimits(int PageSize = 256, int SmallTableItems = 8_1
     /// <summary>The fewest items in a bulk swap. Swaps take turns, so fewer are faster as parallel writes.</summary>
     public int MinSwapItems { get; init; } = 16;
 
+    /// <summary>The time without work after which a global table is idle. It exceeds a write's timeout.</summary>
+    public TimeSpan IdleAfter { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>The shortest time between two turns of an idle global table.</summary>
+    public TimeSpan MinIdleCycle { get; init; }
+
+    /// <summary>The fewest items in a peer's batch for which the nodes share its shards, or 0 for always.</summary>
+    public int MinSharedItems { get; init; } = 128;
+
     /// <summary>The time between two searches for markers of a global table to remove.</summary>
     public TimeSpan RemoveMarkersEvery { get; init; } = TimeSpan.FromSeconds(30);
 }

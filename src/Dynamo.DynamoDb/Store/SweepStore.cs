@@ -23,6 +23,8 @@ internal sealed class SweepStore(INodePort node, TimeProvider time)
     /// <summary>The ranges of index entries at whose start a query has met many stale ones.</summary>
     public Backlog<RangeReadRequest> StaleRanges { get; } = new(256);
 
+    public ReplicaSignals Signals => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     public INodePort Node => node;
 
     public SweepLimits Limits { get; set; } = new();

@@ -20,6 +20,11 @@ internal sealed class RegionRun
         _environment = environment;
         var random = new Prng(environment.Seed ^ 0x6E610);
         var large = random.Below(_regions.Length);
+
+        // One table with a few items would otherwise never be idle or busy.
+        var limits = new DynamoDb.SweepLimits { MinSwapItems = 2, IdleAfter = TimeSpan.FromSeconds(3) };
+        if (environment.Seed % 5 is 0 or 3) limits = limits with { MinIdleCycle = TimeSpan.FromSeconds(15) };
+        if (environment.Seed % 7 is 0 or 3) limits = limits with { MinSharedItems = 0 };
         foreach (var (i, name) in ((string[])["east", "west", "south"]).Index())
         {
             // A single node has no internal faults, so its markers are removed quickly, which races need.
@@ -28,6 +33,7 @@ internal sealed class RegionRun
             _regions[i] = new TableCluster(own, hooks, output, name, i == 0 ? null : First)
             {
                 RemoveMarkersEvery = TimeSpan.FromSeconds(random.Chance(0.6) ? 0.5 : 6),
+                Limits = limits,
             };
         }
 

@@ -1,0 +1,105 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>Stores the images from a peer that beat the local versions.</summary>
+internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor cursor)
+{
+    // Each chunk has 16 requests in flight. Admission control would shed some of many more.
+    private const int MinChunkSize = 16, ChunkSize = 128, ParallelChunks = 2;
+
+    private readonly ConcurrentQueue<ReadOnlyMemory<byte>> _rejected = [];
+    private Stamp _mergedSettings;
+
+    /// <summary>Returns and forgets the <see cref="PullRequest.Rejected"/> keys.</summary>
+    public ImmutableArray<ReadOnlyMemory<byte>>? TakeRejected()
+    {
+        ImmutableArray<ReadOnlyMemory<byte>>? rejected = _rejected.IsEmpty ? null : [.. _rejected];
+        _rejected.Clear();
+        return rejected;
+    }
+
+    /// <summary>Returns false if another follower has advanced the cursor, or the peer has been removed.</summary>
+    public async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
+    {
+        if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion).ConfigureAwait(false);
+        foreach (var images in batch.Images.Chunk(ChunkSize * ParallelChunks))
+        {
+            var chunks = images.Chunk(Math.Max(MinChunkSize, (images.Length + 1) / ParallelChunks));
+            var results = await Task.WhenAll(chunks.Select(chunk => Apply(chunk, cancel))).ConfigureAwait(false);
+            if (results.Contains(false)) return false;
+        }
+
+        return true;
+    }
+
+    private static Key KeyOf(TableDefinition table, ItemImage image) => ItemImage.KeyIn(table.Bucket, image.Name.Span);
+
+    // An item that was written after the peer had disabled TTL must not meet the earlier setting here.
+    private async Task MergeSettings(Stamp version)
+    {
+        if (!version.Beats(_mergedSettings)) return;
+        await local.Sync(peer).ConfigureAwait(false);
+        await local.Service.Catalog.Settle(local.Name).ConfigureAwait(false);
+        _mergedSettings = version;
+    }
+
+    private async Task<bool> Apply(ItemImage[] images, CancellationToken cancel)
+    {
+        var table = await local.Get().ConfigureAwait(false);
+        while (images.Length > 0)
+        {
+            ConcurrentQueue<(ItemImage Image, ItemRow Row)> newer = [];
+            await SweepStore.ForEach(images, async image =>
+            {
+                var row = await local.Service.Items.ReadRow(KeyOf(table, image), SweepStore.Timeout, isExact: true)
+                    .ConfigureAwait(false);
+                if (image.Stamp().Beats(row.Stamp)) newer.Enqueue((image, row));
+            }, cancel).ConfigureAwait(false);
+            if (newer.IsEmpty) return true;
+
+            // A marker stays until the cursor has passed every lower version. So if the cursor is unchanged after the
+            // reads, an absent key does not stand for a delete that has already beaten its image.
+            if (!await cursor.IsUnchanged().ConfigureAwait(false)) return false;
+            if (!(await local.Get().ConfigureAwait(false)).Replicas!.Follows(peer.Id)) return false;
+
+            ConcurrentQueue<ItemImage> conflicts = [];
+            await SweepStore.ForEach(newer, async next =>
+            {
+                if (!await Write(next.Image, next.Row).ConfigureAwait(false)) conflicts.Enqueue(next.Image);
+            }, cancel).ConfigureAwait(false);
+            images = [.. conflicts];
+        }
+
+        return true;
+    }
+
+    // The item is not validated, because an index that its writer did not have must not stop replication.
+    private async Task<bool> Write(ItemImage image, ItemRow row)
+    {
+        var table = await local.Get().ConfigureAwait(false);
+        var key = KeyOf(table, image);
+        var value = StoredItem.WithTerms(table, image.Value());
+        var isReported = image.Stamp().IsExpiry && table.Replicas!.ReportsExpiry(image.Stamp(), isOwn: false);
+        var capture = table.Capture is { } plain ? plain with { IsExpiry = isReported } : null;
+        try
+        {
+            if (!await EntryWrites.Replace(local.Store, table, key, row, value, capture).ConfigureAwait(false))
+                return false;
+        }
+        catch (ApiException error) when (error.Code == "ValidationException" && StoredItem.TryDecode(value) is { } item)
+        {
+            if (table.Replicas!.Find(peer.Id)?.Level >= ReplicaSet.MergeLevel) _rejected.Enqueue(image.Name);
+            throw ApiException.Validation(
+                $"{table.Region} cannot store the item {table.KeyAttributesOf(item)}. {error.Message} "
+                + $"Raise its max-value-bytes, or delete or shrink the item in {peer.Region}.");
+        }
+
+        // A slow write can take effect behind the backfill of a new index.
+        var current = await local.Get().ConfigureAwait(false);
+        if (current.LastIndexId > table.LastIndexId && await local.Store.Read(key).ConfigureAwait(false) is { } found)
+            await Reindexing.Correct(local.Store, current, new KeyedValue(key, found)).ConfigureAwait(false);
+        return true;
+    }
+}
