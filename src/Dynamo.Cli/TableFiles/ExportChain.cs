@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using static Dynamo.Cli.TableFiles.ImportErrors;
 
 namespace Dynamo.Cli.TableFiles;
@@ -18,6 +19,8 @@ internal static class ExportChain
 
         if (exports.Find(export => export.TableId != exports[0].TableId) is { } other)
             throw Invalid(other.Location, $"Its tableId is not that of {exports[0].Location}.");
+        if (exports.Find(export => !JsonNode.DeepEquals(export.Filter, exports[0].Filter)) is { } filtered)
+            throw Invalid(filtered.Location, $"Its filterSpecification is not that of {exports[0].Location}.");
         var full = fulls.SingleOrDefault();
         if (full is { Until: null } && exports.Count > 1)
             throw Invalid(full.Location, "Its manifest has no exportTime, which incremental exports must continue.");
@@ -44,6 +47,12 @@ internal static class ExportChain
         {
             remarks.Add($"These are the changes from {Format(start)} to {Format(reached)}. A gap or an overlap with an "
                 + "earlier import is detected only if its exports are named too.");
+        }
+
+        if (exports[0].Filter is not null)
+        {
+            remarks.Add("The export is filtered, so it can lack items or attributes."
+                + (chain.Count > 0 ? " An item that has stopped matching the filter keeps its earlier state." : ""));
         }
 
         var newestFirst = chain.Concat(fulls);

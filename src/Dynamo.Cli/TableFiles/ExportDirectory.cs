@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Dynamo.Core;
 using Dynamo.DynamoDb;
 using static Dynamo.Cli.TableFiles.ImportErrors;
@@ -47,6 +48,9 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     /// <summary>Whether each change includes the item that it replaced.</summary>
     public bool HasOldImages { get; private init; }
 
+    /// <summary>The expressions that have selected its items and attributes; null for none.</summary>
+    public JsonNode? Filter { get; private init; }
+
     /// <summary>Reads the manifests of the export in a directory.</summary>
     /// <exception cref="CommandFailure">It cannot be imported.</exception>
     public static ExportDirectory Open(string directory)
@@ -88,6 +92,7 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
             ReadDefinition(Path.Combine(directory, DefinitionName)))
         {
             Location = directory,
+            Filter = summary.FilterSpecification,
             TableId = summary.TableId,
             From = isIncremental ? summary.ExportFromTime : null,
             Until = isIncremental ? summary.ExportToTime : summary.ExportTime,
@@ -142,7 +147,7 @@ internal sealed record ExportDirectory(IReadOnlyList<ItemFile> Files, string? Ta
     private sealed record Summary(
         long ItemCount, string OutputFormat, string? ExportType = null, string? TableArn = null, string? TableId = null,
         DateTimeOffset? ExportTime = null, DateTimeOffset? ExportFromTime = null, DateTimeOffset? ExportToTime = null,
-        string? OutputView = null);
+        string? OutputView = null, JsonNode? FilterSpecification = null);
 
     private sealed record DataFile(long ItemCount, string DataFileS3Key, string? Md5Checksum = null);
 }

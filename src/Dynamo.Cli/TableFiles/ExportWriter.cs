@@ -33,7 +33,7 @@ internal static class ExportWriter
             await file.Finish(cancel);
         }
 
-        File.Move(unfinished, path);
+        Rename.File(unfinished, path);
         DiskSync.ParentOf(path);
     }
 

@@ -11,6 +11,9 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
     private const string Unfinished = ".dynamo-upload-";
     private const int PutAttempts = 5;
 
+    // A file system reports no progress, so this is enough for the largest object on a slow mount.
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
     public string Location { get; } = Path.TrimEndingDirectorySeparator(Path.Join(root, keyPrefix));
 
     public Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel) => Run(
@@ -45,6 +48,7 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         () =>
         {
             using var file = OpenRead(listed.Key);
+            RequireRoot();
             return file is not null && TagOf(file.Length, File.GetLastWriteTimeUtc(file.SafeFileHandle)) == listed.ETag
                 ? Read(file, offset, count)
                 : throw ObjectStoreException.Changed(this, listed.Key);
@@ -102,7 +106,17 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         }
     }
 
-    private string PathOf(string key) => Path.Join(root, ObjectStoreException.RequireKey(keyPrefix + key));
+    // A link could lead out of an allowed prefix, and skipping it would hide data.
+    private static FileSystemInfo RequireNoLink(FileSystemInfo entry) =>
+        !Path.Exists(entry.FullName) || entry.LinkTarget is null ? entry : throw new ObjectStoreException(
+            ObjectFault.Rejected, $"{entry.FullName} is a symbolic link. Replace it with a copy or a mount.");
+
+    private string PathOf(string key)
+    {
+        var path = Path.Join(root, ObjectStoreException.RequireKey(keyPrefix + key));
+        foreach (var part in ParentsOf(key).Append(path)) RequireNoLink(new FileInfo(part));
+        return path;
+    }
 
     // The directories between the root and an object, from the top.
     private IEnumerable<string> ParentsOf(string key) => (keyPrefix + key).Index().Where(static c => c.Item == '/')
@@ -122,7 +136,7 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
                 DiskSync.File(file);
             }
 
-            File.Move(temporary, path, overwrite: true);
+            Rename.File(temporary, path, overwrite: true);
         }
         catch
         {
@@ -147,17 +161,16 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         }
     }
 
-    // A subdirectory's key ends with a slash. Links are skipped, because they can lead out of the store.
+    // A subdirectory's key ends with a slash.
     private List<StoredObject> EntriesOf(string parent, string prefix)
     {
-        var options =
-            new EnumerationOptions { AttributesToSkip = FileAttributes.ReparsePoint, IgnoreInaccessible = false };
+        foreach (var part in ParentsOf(parent)) RequireNoLink(new FileInfo(part));
         try
         {
-            return [.. new DirectoryInfo(Path.Join(root, keyPrefix, parent)).EnumerateFileSystemInfos("*", options)
+            return [.. new DirectoryInfo(Path.Join(root, keyPrefix, parent)).EnumerateFileSystemInfos()
                 .Where(entry => (parent + entry.Name).StartsWith(prefix, StringComparison.Ordinal) && entry.Exists
                     && entry.Name != "lost+found" && !entry.Name.StartsWith(Unfinished, StringComparison.Ordinal))
-                .Select(entry => entry is FileInfo { Length: var size, LastWriteTimeUtc: var modified }
+                .Select(entry => RequireNoLink(entry) is FileInfo { Length: var size, LastWriteTimeUtc: var modified }
                     ? new StoredObject(parent + entry.Name, size, TagOf(size, modified), modified)
                     : new StoredObject($"{parent}{entry.Name}/", 0, "", default))
                 .OrderBy(static entry => entry.Key, StringComparer.Ordinal)];
@@ -182,10 +195,11 @@ internal sealed class DirectoryStore(string root, string keyPrefix = "") : IObje
         {
 #pragma warning disable RS0030 // The simulator has its own store.
             return await Task.Factory.StartNew(Checked, cancel, TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                .WaitAsync(cancel).ConfigureAwait(false);
+                .WaitAsync(Timeout, TimeProvider.System, cancel).ConfigureAwait(false);
 #pragma warning restore RS0030
         }
-        catch (Exception error) when (error is UnauthorizedAccessException or IOException and not ObjectStoreException)
+        catch (Exception error) when (error is UnauthorizedAccessException or TimeoutException
+            or (IOException and not ObjectStoreException))
         {
             var fault = error is UnauthorizedAccessException ? ObjectFault.AccessDenied
                 : error is PathTooLongException ? ObjectFault.Rejected

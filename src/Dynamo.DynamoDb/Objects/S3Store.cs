@@ -16,9 +16,23 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
 
     public string Location => location.ToString();
 
-    public Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel) => connection.Send(
-        location, "write", key,
-        (client, idle) => client.PutObjectAsync(
+    public async Task Put(string key, ReadOnlyMemory<byte> content, CancellationToken cancel)
+    {
+        try
+        {
+            await connection.Send(location, "write", key, Send, cancel).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable)
+        {
+            // A server that rejects a large upload can reset the connection, and its response is then lost.
+            Task probe = List(key, cancel).AnyAsync(cancel).AsTask();
+            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (probe.Exception?.InnerException is ObjectStoreException { Fault: not ObjectFault.Unavailable } cause)
+                throw cause;
+            throw;
+        }
+
+        Task<PutObjectResponse> Send(AmazonS3Client client, S3IdleTimeout idle) => client.PutObjectAsync(
             new PutObjectRequest
             {
                 BucketName = location.Bucket,
@@ -33,8 +47,8 @@ internal sealed class S3Store(S3Connection connection, ObjectLocation location, 
                 ServerSideEncryptionMethod = headers.Encryption,
                 ServerSideEncryptionKeyManagementServiceKeyId = headers.KmsKeyId,
             },
-            idle.Token),
-        cancel);
+            idle.Token);
+    }
 
     public Task<byte[]?> Get(string key, CancellationToken cancel) => Download(key, new GetObjectRequest(), cancel);
 

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text.Json.Nodes;
 
 namespace Dynamo.DynamoDb;
 
@@ -16,7 +17,8 @@ internal sealed record ExportedItem(Key Last, Item? New, Item? Old = null, long 
 /// </remarks>
 internal sealed class ExportRun
 {
-    private const string Root = "AWSDynamoDB";
+    public const string Root = "AWSDynamoDB";
+
     private const int MaxFileBytes = 16 << 20, SmallTablesPerFile = 16;
 
     private readonly TransferAttempt _attempt;
@@ -34,6 +36,9 @@ internal sealed class ExportRun
         _objects = attempt.Open(_request.Headers);
     }
 
+    // GZipStream can write nothing at all for no data, which is not a valid gzip file.
+    private static ReadOnlySpan<byte> EmptyGzip => [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 3, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+
     private TransferRecord Record => _attempt.Record;
 
     private SweepStore Store => _attempt.Service.Store;
@@ -44,19 +49,20 @@ internal sealed class ExportRun
     /// <summary>Returns the result, or null if the backup is still being copied.</summary>
     public async Task<TransferResult?> Run()
     {
-        // Wrong settings show before the table has been copied.
+        // The table is copied only once the storage has responded, so that an outage cannot fill the disks.
         if (Record.FileList is null)
         {
             await Put(ExportManifest.StartedName, default).ConfigureAwait(false);
             await _attempt.Save(Record with { FileList = ExportManifest.DataName }).ConfigureAwait(false);
         }
 
-        if (_backup.Filling is not null)
+        if (_backup.Filling is not null && Record.Since is null)
         {
-            if (Record.Since is null) return null;
-            await new ChangeSpool(_attempt, _backup).Fill().ConfigureAwait(false);
+            await StartCopy().ConfigureAwait(false);
+            return null;
         }
 
+        if (_backup.Filling is not null) await new ChangeSpool(_attempt, _backup).Fill().ConfigureAwait(false);
         while (Record.After is not null) await WriteDataFile().ConfigureAwait(false);
         if (Record.Since is null && Record.Processed != _backup.Archived!.ItemCount)
             throw new TaskAbandonedException($"it has read {Record.Processed} of {_backup.Archived.ItemCount} items");
@@ -66,6 +72,17 @@ internal sealed class ExportRun
 
     private Task Put(string name, ReadOnlyMemory<byte> content) =>
         _objects.Put(KeyOf(Record, name), content, _attempt.Cancel);
+
+    private async Task StartCopy()
+    {
+        // The time that the copy takes does not count as a failure, even if another node lacks the settings.
+        if (Record.FailingSince is not null) await _attempt.Save(Record).ConfigureAwait(false);
+        if (!_backup.Transfer!.Fills) return;
+        await _attempt.Service.Catalog.TryChange(_backup, static current =>
+            current.Transfer is { } mark ? current with { Transfer = mark with { Fills = false } } : current)
+            .ConfigureAwait(false);
+        _attempt.Service.Jobs.Wake();
+    }
 
     private async Task WriteDataFile()
     {
@@ -77,6 +94,7 @@ internal sealed class ExportRun
         {
             var name = $"{ExportManifest.DataName}/{Record.Id}-{Record.Files + 1:D6}.json.gz";
             var key = Record.Since is null ? KeyOf(Record, name) : $"{Root}/{name}";
+            if (content.Length == 0) content.Write(EmptyGzip);
             content.Position = 0;
             var file = new ExportedFile(
                 Record.Location.KeyOf(key), next.Items - Record.Items, next.Bytes - Record.Bytes,
@@ -151,6 +169,8 @@ internal sealed class ExportRun
         summary["s3SseAlgorithm"] = _request.Algorithm;
         summary["s3SseKmsKeyId"] = _request.Headers.KmsKeyId;
         summary["manifestFilesS3Key"] = Record.Location.KeyOf(KeyOf(Record, ExportManifest.FilesName));
+        if (Record.ReadRequest().Element("FilterSpecification") is { } filter)
+            summary["filterSpecification"] = JsonObject.Create(filter);
         if (Record.Since is { } since)
         {
             summary.Remove("exportTime");

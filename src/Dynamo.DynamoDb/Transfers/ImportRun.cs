@@ -59,11 +59,31 @@ internal sealed class ImportRun
             return TransferResult.Failed("S3NoSuchKey", $"No object starts with {_objects.Location}/{prefix}.");
         if (objects.Count > MaxObjects)
             return TransferResult.Failed("LimitExceeded", $"An import can have at most {MaxObjects} objects.");
+        foreach (var listed in objects) ObjectStoreException.RequireKey(listed.Key);
+        if (await FindUnfinishedExport(objects).ConfigureAwait(false) is { } export)
+            return TransferResult.Failed(
+                "S3NoSuchKey",
+                $"{_objects.Location}/{export}{ExportManifest.SummaryName} is missing, so that export is incomplete.");
         _reached = _reached with { FileList = TableRuntime.NewId() };
         foreach (var (part, listed) in objects.Chunk(ObjectsPerRow).Index())
             await _attempt.Store.WriteFiles(_reached, part, listed).ConfigureAwait(false);
         await Save(fraction: 0).ConfigureAwait(false);
         return null;
+    }
+
+    private async Task<string?> FindUnfinishedExport(List<StoredObject> objects)
+    {
+        var exports = from listed in objects
+                      where _reached.Location.KeyOf(listed.Key).Split('/') is [.., ExportRun.Root, _, "data", _]
+                      let end = listed.Key.LastIndexOf("data/", StringComparison.Ordinal)
+                      where end >= 0
+                      select listed.Key[..end];
+        foreach (var export in exports.Distinct())
+            if (await Exists(export + ExportManifest.StartedName).ConfigureAwait(false)
+                && !await Exists(export + ExportManifest.SummaryName).ConfigureAwait(false)) return export;
+        return null;
+
+        ValueTask<bool> Exists(string key) => _objects.List(key, _attempt.Cancel).AnyAsync(_attempt.Cancel);
     }
 
     private void Load(List<StoredObject> objects)
@@ -72,10 +92,12 @@ internal sealed class ImportRun
         var done = objects.Take(_reached.Files).Sum(static listed => listed.Size);
         foreach (var listed in objects.Skip(_reached.Files))
         {
-            using var reader = new ObjectReader(_objects, listed, _attempt.Cancel);
+            using var reader = new ObjectReader(_objects, listed, Time, _attempt.Cancel);
             var file = new ItemFile($"{_objects.Location}/{listed.Key}") { Content = reader.Content };
             var skipped = _reached.Lines;
             if (listed.Size > 0) file.Read(_request.Context, Handle, _attempt.Cancel).GetAwaiter().GetResult();
+            else if (Path.GetExtension(listed.Key) is ".gz" or ".zst")
+                Add(file.Failed(1, "The compressed object has no bytes.") with { EndsFile = true });
             done += listed.Size;
             _reached = _reached with { Files = _reached.Files + 1, Lines = 0 };
 
@@ -83,10 +105,10 @@ internal sealed class ImportRun
             ValueTask Handle(ItemLine line)
             {
                 _attempt.Cancel.ThrowIfCancellationRequested();
-                if (skipped-- > 0) return default;
-                Add(line);
-                if (_items.IsFull || Time.GetElapsedTime(_savedAt) >= SaveEvery)
-                    Save((done + reader.Position) / total).GetAwaiter().GetResult();
+                if (skipped-- <= 0) Add(line);
+                if (!_items.IsFull && Time.GetElapsedTime(_savedAt) < SaveEvery) return default;
+                (skipped < 0 ? Save((done + reader.Position) / total) : _attempt.ReadTarget()).GetAwaiter().GetResult();
+                _savedAt = Time.GetTimestamp();
                 return default;
             }
         }
@@ -134,6 +156,5 @@ internal sealed class ImportRun
     {
         await _attempt.Flush(_items).ConfigureAwait(false);
         await _attempt.Save(_reached, fraction).ConfigureAwait(false);
-        _savedAt = Time.GetTimestamp();
     }
 }

@@ -4,9 +4,10 @@ using ZstdSharp;
 namespace Dynamo.DynamoDb;
 
 /// <summary>Reads an object of any size in ranges, and decompresses it. Every read blocks its thread.</summary>
-internal sealed class ObjectReader(IObjectStore store, StoredObject listed, CancellationToken cancel) : IDisposable
+internal sealed class ObjectReader(IObjectStore store, StoredObject listed, TimeProvider time, CancellationToken cancel)
+    : IDisposable
 {
-    private const int RangeBytes = 8 << 20;
+    private const int RangeBytes = 8 << 20, MaxRetries = 6;
     private const string Damaged = "The compressed data is damaged or incomplete.";
 
     private ReadOnlyMemory<byte> _unread;
@@ -27,10 +28,25 @@ internal sealed class ObjectReader(IObjectStore store, StoredObject listed, Canc
     private ReadOnlySpan<byte> Peek()
     {
         if (!_unread.IsEmpty || _fetched == listed.Size) return _unread.Span;
-        _unread = store.GetRange(listed, _fetched, (int)Math.Min(RangeBytes, listed.Size - _fetched), cancel)
-            .GetAwaiter().GetResult();
+        _unread = Fetch((int)Math.Min(RangeBytes, listed.Size - _fetched)).GetAwaiter().GetResult();
         _fetched += _unread.Length;
         return _unread.Span;
+    }
+
+    // A new attempt would start at the first byte, so a large object might never pass an unreliable link.
+    private async Task<byte[]> Fetch(int count)
+    {
+        for (var retries = 0; ; retries++)
+        {
+            try
+            {
+                return await store.GetRange(listed, _fetched, count, cancel).ConfigureAwait(false);
+            }
+            catch (ObjectStoreException error) when (error.Fault == ObjectFault.Unavailable && retries < MaxRetries)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1 << retries), time, cancel).ConfigureAwait(false);
+            }
+        }
     }
 
     private int ReadStored(Memory<byte> buffer)

@@ -88,6 +88,7 @@ internal sealed class TransferCreation(ApiCall call, string kind)
     {
         var table = await BackupOperations.ReadTable(call, request.Table).ConfigureAwait(false);
         request.FilterFor(table);
+        if (request.From is null) await RequireDiskSpace(table).ConfigureAwait(false);
         var until = await ChooseTime(table, request).ConfigureAwait(false);
         TransferRecord? record = null;
         await CopySource.Hold(call, table, async (held, jobId) =>
@@ -104,12 +105,23 @@ internal sealed class TransferCreation(ApiCall call, string kind)
             {
                 Archived = new ArchiveEntry(record.Id, record.Name, until, held.Id),
                 Filling = job,
-                Transfer = new TransferMark(record.Name, Fills: record.Since is not null),
+                Transfer = new TransferMark(record.Name, Fills: true),
             };
             await _store.Create(record, backup, _token).ConfigureAwait(false);
             return backup;
         }).ConfigureAwait(false);
         return record!;
+    }
+
+    // The factor allows for the overhead of rows, and for the age of the statistics.
+    private async Task RequireDiskSpace(TableDefinition table)
+    {
+        var size = (await call.Store.TryReadStatistics(table).ConfigureAwait(false))?.SizeBytes ?? 0;
+        var needed = (long)(2 * size * Math.Min(1, (double)TableType.Properties.NVal / call.Node.Ring.Nodes.Length));
+        if (call.Service.FreeDiskBytes() is { } free && free < needed)
+            throw ApiException.LimitExceeded(
+                $"The export's copy of {table.Name} needs about {needed >> 20} MiB on {call.Node.Self}, which has "
+                + $"{free >> 20} MiB free. Enlarge the disks, or use 'dynamo export', which needs no copy.");
     }
 
     // Even the latest state is exported by its time, so that an incremental export can continue from it.

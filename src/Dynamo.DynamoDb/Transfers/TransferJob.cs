@@ -84,7 +84,11 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
         {
             var now = service.Time.GetUtcNow();
             var since = attempt.Record.FailingSince ?? now;
-            if (error.Fault != ObjectFault.Unavailable || now - since >= GiveUpAfter)
+
+            // Settings that have worked can fail for a while: during a rotation, or on one misconfigured node.
+            var isFinal = error.Fault is ObjectFault.Changed or ObjectFault.Rejected
+                || (error.Fault != ObjectFault.Unavailable && attempt.Record.FileList is null);
+            if (isFinal || now - since >= GiveUpAfter)
                 return TransferResult.Failed(CodeOf(error.Fault), error.Message);
             await _store.Write(attempt.Record with { FailingSince = since }).ConfigureAwait(false);
             throw;

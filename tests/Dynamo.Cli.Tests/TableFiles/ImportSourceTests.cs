@@ -124,6 +124,18 @@ public sealed class ImportSourceTests : TableCopyFixture
         Assert.Matches("overlaps.* from 2024-05-01T05:00:00Z", Exits(1, await Run(PathOf("s3"))).Error);
     }
 
+    [Fact]
+    public async Task A_filtered_export_is_reported_and_does_not_continue_an_unfiltered_one()
+    {
+        await CreateOrders();
+        Export("full", null, 1, Row(1, "a"));
+        var filtered = Export("next", 1, 2, Change(2, null, "b", 2));
+        var summary = await File.ReadAllTextAsync(PathOf("s3/next/manifest-summary.json"));
+        Save("s3/next/manifest-summary.json", "{'filterSpecification':{'ProjectionExpression':'sk'}," + summary[1..]);
+        Assert.Contains("Its filterSpecification", Exits(1, await Run(PathOf("s3"))).Error);
+        Assert.Contains("The export is filtered", Exits(0, await Run(filtered)).Error);
+    }
+
     [Theory]
     [InlineData("_started")]
     [InlineData("manifest-files.json")]

@@ -24,6 +24,16 @@ public sealed class ObjectStoreTests : IDisposable
         Assert.Empty(Directory.GetFileSystemEntries(_root));
     }
 
+    [UnixFact]
+    public async Task A_link_is_neither_followed_nor_skipped()
+    {
+        var store = new DirectoryStore(_root);
+        await store.Put("other/b", new byte[1], default);
+        Directory.CreateSymbolicLink(Path.Combine(_root, "a"), "other");
+        await CheckFailure(store, ObjectFault.Rejected, "symbolic link");
+        await CheckFailure(store, ObjectFault.Rejected, "symbolic link", "a");
+    }
+
     [S3ServerFact]
     [Trait("Speed", "Slow")]
     public async Task An_S3_server_stores_objects_and_its_errors_name_the_wrong_setting()

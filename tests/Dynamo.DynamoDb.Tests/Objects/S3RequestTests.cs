@@ -47,6 +47,19 @@ public sealed class S3RequestTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_upload_whose_connection_is_reset_reports_the_missing_bucket()
+    {
+        var store = Open(await Serve(http =>
+        {
+            if (http.Request.Method == "PUT") http.Abort();
+            http.Response.StatusCode = 404;
+            return http.Response.WriteAsync("<Error><Code>NoSuchBucket</Code></Error>");
+        }));
+        var error = await Assert.ThrowsAsync<ObjectStoreException>(() => store.Put("key", new byte[1], default));
+        Assert.Equal(ObjectFault.NoSuchBucket, error.Fault);
+    }
+
+    [Fact]
     public async Task A_redirect_is_not_followed()
     {
         var requests = 0;

@@ -42,6 +42,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         Assert.Equal(0, (await Call("ListBackups", "")).GetProperty("BackupSummaries").GetArrayLength());
         await SetRecovery(table, "false");
         await Call("DeleteTable", $"'TableName':'{table}'");
+        await Run(full);
         var backup = (await Catalog.ListAll(table)).Single(found => found.Transfer is { Fills: false });
         await TableCopy.Run(Node.Service, backup, default);
 
@@ -113,9 +114,35 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         await Assert.ThrowsAsync<ObjectStoreException>(() => Run(arn));
         await Assert.ThrowsAsync<ObjectStoreException>(() => Run(arn, ahead: TimeSpan.FromMinutes(30)));
         Assert.Equal("IN_PROGRESS", (await Describe(arn)).Text("ExportStatus"));
+        var poll = new JobPoll(Catalog, default);
+        Assert.DoesNotContain((await new FillJob(Node.Service).Due(poll))!, step => step.Table == table);
         await Run(arn, ahead: TimeSpan.FromMinutes(61));
         Assert.Equal("S3Error", (await Describe(arn)).Text("FailureCode"));
         Assert.True(await Catalog.ListAll(table) is [{ Holds.IsEmpty: true }, { KeepsItems: false }]);
+    }
+
+    [Fact]
+    public async Task An_import_waits_for_storage_that_has_worked_before()
+    {
+        var (arn, table) = await Import(Lines);
+        await Assert.ThrowsAsync<OperationCanceledException>(() => Run(
+            arn, request => request is BulkWriteRequest ? throw new OperationCanceledException() : Task.CompletedTask));
+        Directory.Move(_bucket.Location, _bucket.Location + "-unmounted");
+        await Assert.ThrowsAsync<ObjectStoreException>(() => Run(arn));
+        Directory.Move(_bucket.Location + "-unmounted", _bucket.Location);
+        await Run(arn);
+        Assert.Equal(40, await Count(table));
+    }
+
+    [Theory]
+    [InlineData("empty.gz", "empty.gz:1: The compressed object has no bytes")]
+    [InlineData("AWSDynamoDB/1/_started AWSDynamoDB/1/data/a", "AWSDynamoDB/1/manifest-summary.json is missing")]
+    public async Task An_incomplete_source_fails_by_name(string keys, string message)
+    {
+        foreach (var key in keys.Split()) await _bucket.Put(key, default, default);
+        var (arn, _) = await Import(Lines);
+        await Run(arn);
+        Assert.Contains(message, (await Describe(arn)).Text("FailureMessage"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -128,7 +155,7 @@ public sealed class InterruptedTransferTests : RecoveryTest, IDisposable
         var listed = await _bucket.List("", default).SingleAsync();
         for (var size = 4; size <= listed.Size; size++)
         {
-            using var reader = new ObjectReader(_bucket, listed with { Size = size }, default);
+            using var reader = new ObjectReader(_bucket, listed with { Size = size }, TimeProvider.System, default);
             using var text = new MemoryStream();
             var error = await Xunit.Record.ExceptionAsync(() => reader.Content.CopyToAsync(text));
             if (size % member.Length != 0) Assert.IsType<InvalidDataException>(error);

@@ -79,6 +79,8 @@ public sealed class TransferTests(TransferCluster cluster) : IClassFixture<Trans
         };
         var first = await cluster.Export(request);
         Assert.Equal("b=", await Read(first));
+        var summary = System.Text.Json.JsonElement.Parse(await cluster.Bucket.Get(first.ExportManifest, default));
+        Assert.Equal("pk", summary.Text("filterSpecification.ProjectionExpression"));
         Assert.Equal(first.ExportArn, (await cluster.Export(request)).ExportArn);
         request.FilterSpecification.ExpressionAttributeValues[":k"] = new("absent");
         await Assert.ThrowsAsync<ExportConflictException>(() => cluster.Export(request));

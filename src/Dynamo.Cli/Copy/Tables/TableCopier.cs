@@ -150,7 +150,7 @@ internal sealed class TableCopier(ITableSource source, TableRun run, long number
 
     private async Task ReportBackups(StoredTables stored, CancellationToken cancel)
     {
-        var backups = (await stored.Archive(cancel)).Where(entry => entry.IsBackup
+        var backups = (await stored.Archive(cancel)).Where(entry => entry is { IsBackup: true, Transfer: null }
             && (run.Options.Tables.Count == 0 || run.Options.Tables.Contains(entry.Name)));
         var names = backups.Select(static backup => backup.Name).Order(StringComparer.Ordinal);
         foreach (var (name, count) in names.CountBy(static table => table))
