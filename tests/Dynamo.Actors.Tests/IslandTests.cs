@@ -73,6 +73,34 @@ public sealed class IslandTests
     }
 
     [Fact]
+    public async Task A_cluster_client_with_one_contact_fails_over_while_a_member_has_not_started()
+    {
+        await using var cluster = LoopbackCluster.Of(3);
+        await Task.WhenAll(cluster.Start(1), cluster.Start(2));
+        var (system, received) = (cluster[2].ActorSystem, new ConcurrentQueue<object>());
+        var service = system.ActorOf(Props.Create(() => new Recorder(received)), "service");
+        ClusterClientReceptionist.Get(system).RegisterService(service);
+        var interval = TimeSpan.FromMilliseconds(200);
+        var client = system.ActorOf(ClusterClient.Props(ClusterClientSettings.Create(system)
+            .WithInitialContacts([ActorPath.Parse($"{cluster[1].Address}/system/receptionist")])
+            .WithEstablishingGetContactsInterval(interval)
+            .WithRefreshContactsInterval(interval)));
+        await Eventually("the client knows both nodes", () =>
+        {
+            client.Tell(GetContactPoints.Instance, service);
+            return received.OfType<ContactPoints>().Any(static points => points.ContactPointsList.Count == 2);
+        });
+
+        await cluster.Kill(1);
+        await Eventually("the client uses the second node", () =>
+        {
+            client.Tell(new ClusterClient.Send("/user/service", "hello"));
+            return received.Contains("hello");
+        });
+        Assert.Empty(Cluster.Get(system).State.Members);
+    }
+
+    [Fact]
     public async Task A_removed_node_does_not_keep_a_restarted_one_out_of_the_Akka_cluster()
     {
         await using var cluster = LoopbackCluster.Of(3);

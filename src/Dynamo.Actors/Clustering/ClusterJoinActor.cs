@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Cluster;
-using Akka.Cluster.Tools.Client;
 using Dynamo.Core;
 using Dynamo.Telemetry;
 
@@ -93,7 +92,7 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         _wiring.Actors.Peers.Tell(new ClusterIdentityChanged(Process, clusterId));
         if (_wiring.View is not { } view) return;
         var peers = Peers(view, clusterId);
-        if (clusterId.Length == 0) JoinOrFormCluster(peers, RoleOf(view));
+        if (clusterId.Length == 0) JoinOrFormCluster(peers, view);
         else LogDisjointClusters(peers, clusterId);
         DownFormerMembers(view);
     }
@@ -108,10 +107,15 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
             _cluster.Down(member.Address);
     }
 
-    // A receptionist offers only Akka members as contacts, so no ClusterClient could connect while this node waits.
-    // This replaces its list, and so must precede the first attempt to join.
-    private void OfferSelfAsContact() => ClusterClientReceptionist.Get(Context.System).Underlying
-        .Tell(new ClusterEvent.CurrentClusterState().Copy(members: [_cluster.SelfMember]));
+    // Joining nodes are left out, because they reject requests.
+    private void OfferContacts(ClusterView view)
+    {
+        var peers = _hellos.Values.Where(hello => IsSettled(hello.Node) && view.IsReachable(hello.Node));
+        ReceptionistContacts.Replace(
+            _cluster, includeSelf: IsSettled(view.Self), peers.Select(static peer => Address.Parse(peer.Address)));
+
+        bool IsSettled(NodeId node) => view.Rings?.Settled.HasMember(node) ?? true;
+    }
 
     // An Akka cluster is identified by its oldest member; "" if this process has not joined one.
     private string AkkaClusterId()
@@ -147,15 +151,16 @@ internal sealed class ClusterJoinActor : UntypedActor, IWithTimers
         : view is { SelfIndex: >= 0, Rings: not { TakesPart: false } } ? ClusterFormation.Belonging.Member
         : ClusterFormation.Belonging.Stranger;
 
-    private void JoinOrFormCluster(List<ClusterFormation.Peer> peers, ClusterFormation.Belonging belonging)
+    private void JoinOrFormCluster(List<ClusterFormation.Peer> peers, ClusterView view)
     {
         var now = _wiring.Clock.Now;
         // This process was permanently removed from the Akka cluster, and continues without it.
         if (_cluster.IsTerminated) return;
         // A node that is configured as its only seed forms its own cluster, and another join would race with that.
         if (_cluster.Settings.SeedNodes is [var seed] && seed == _cluster.SelfAddress) return;
-        var (step, contact) = ClusterFormation.DecideUnanimously(_wiring.Self, peers, belonging);
-        if (_nextJoinAt == default) OfferSelfAsContact();
+        var (step, contact) = ClusterFormation.DecideUnanimously(_wiring.Self, peers, RoleOf(view));
+        // After an attempt to join, this could overwrite the members that Akka has reported to the receptionist.
+        if (_nextJoinAt == default) OfferContacts(view);
         if (step == ClusterFormation.Step.Wait || (contact == _contact && now < _nextJoinAt)) return;
         _nextJoinAt = now + JoinAgainAfter;
         _contact = contact;
