@@ -28,6 +28,11 @@ Console.Error.WriteLine("ok: another number of nodes is rejected");
 await Run(["--nodes=3", $"--data={data}"], Read);
 Console.Error.WriteLine("ok: the next run has the data");
 
+Directory.Delete(Path.Combine(data, "node3"), recursive: true);
+rejection = await Assert.ThrowsAnyAsync<Exception>(() => Run(["--nodes=2", $"--data={data}"], Read));
+Assert.Contains("Pass nodes: 3", rejection.Message);
+Console.Error.WriteLine("ok: a lost directory does not change the number of nodes");
+
 async Task Run(string[] options, Func<HttpClient, Task> use)
 {
     var builder = await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(options, limit.Token);
