@@ -171,8 +171,9 @@ spec:
             - { name: remote, containerPort: 9001 }
           # This is a startup probe because it must hold only once: as a readiness probe, it would take serving pods out
           # of the service. It needs a majority of the pods, not all. Refilling can take days and must not be killed.
+          # Like preStop, it also works with images up to 0.7.0, which have no dynamo on their PATH.
           startupProbe:
-            exec: { command: ["dynamo", "wait", "has-data", "--timeout", "60"] }
+            exec: { command: ["dotnet", "dynamo.dll", "wait", "has-data", "--timeout", "60"] }
             periodSeconds: 2
             timeoutSeconds: 90
             failureThreshold: 1000000
@@ -198,7 +199,7 @@ spec:
                   - bash
                   - -c
                   - |
-                    until dynamo wait safe-to-stop "$POD_NAME" --allow-downtime --timeout 5; do
+                    until dotnet dynamo.dll wait safe-to-stop "$POD_NAME" --allow-downtime --timeout 5; do
                       if [ $? = 3 ] || [ $SECONDS -ge 600 ]; then break; fi
                       if ! getent hosts dynamo-ready && getent hosts kubernetes.default; then break; fi
                       sleep 1

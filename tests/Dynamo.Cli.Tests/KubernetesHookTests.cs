@@ -14,8 +14,8 @@ public sealed class KubernetesHookTests
     public async Task While_a_pod_is_down_another_may_become_ready_but_may_not_stop()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(new EmbeddedOptions { Partitions = 8, HttpPort = 0 });
-        var startup = Arguments(@"startupProbe:\s+exec: \{ command: \[""dynamo"", (.+)\]");
-        var preStop = Arguments("until dynamo (.+) --timeout");
+        var startup = Arguments(@"startupProbe:\s+exec: \{ command: \[""dotnet"", ""dynamo.dll"", (.+)\]");
+        var preStop = Arguments("until dotnet dynamo.dll (.+) --timeout");
         Assert.Equal(0, await Run([.. preStop, "--timeout", "120"]));
 
         cluster.Kill("node3");

@@ -1,7 +1,8 @@
 # docs/operations/kubernetes.md explains these values. All resources are named after the release.
 
 # Number of nodes, at least 3. 'helm upgrade' joins new pods, and decommissions surplus ones before it stops them.
-replicas: 3
+# Null keeps the current number, or installs 3. Set it if you deploy with 'helm template', which cannot look that up.
+replicas: null
 
 # Fixed at installation: a power of two, and at least ten times the largest expected number of nodes.
 partitions: 256
@@ -42,6 +43,8 @@ certManager:
 
 # DynamoDB access keys in addition to "admin". The secret of each is the entry ID.secret of the secret above.
 #   - { id: shop, may: write, tables: ["shop-*"] }
+# Exports and imports need the section s3, and a key that lists their locations:
+#   - { id: exports, may: administer, s3-prefixes: ["s3://data/exports"] }
 accessKeys: []
 
 # "dynamodb" takes isolated pods out of the client service. Keep "http" if you use ordinary buckets.
@@ -71,6 +74,8 @@ offsite:
   # Images cover buckets and journals. Their volume needs twice the size of all nodes' data. No schedule, no images.
   images:
     schedule: "17 3 * * *"
+    # A run is stopped after this time, because a stuck one would suppress all later runs.
+    deadlineSeconds: 82800
     size: 120Gi
     class: ""
     # Further options of 'dynamo backup', such as --encryption-key-file for encrypted nodes.

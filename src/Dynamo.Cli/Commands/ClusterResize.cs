@@ -25,6 +25,7 @@ internal sealed class ClusterResize(Session session, ParseResult parse, NodeClie
         };
         var command = new DocumentedCommand("grow", "Join those of the given nodes that are not members yet.", $"""
             {Common}
+            Start the nodes first. One that never starts blocks later changes until 'dynamo cluster remove' removes it.
 
             Examples:
               dynamo cluster grow node4 node5

@@ -2,6 +2,7 @@
 import json
 import os
 import secrets
+import shutil
 import signal
 import sys
 import threading
@@ -13,7 +14,8 @@ from control_plane import CORE, ControlPlane, run, until
 from kubelet import Kubelet
 
 RELEASE = "dynamo config/helm/dynamo -f tests/platforms/kubernetes/values.yaml"
-SECRET = {name: secrets.token_hex(32) for name in ("key", "token", "metrics-token", "shop.secret", "offsite-key")}
+SECRET = {name: secrets.token_hex(32)
+          for name in ("key", "token", "metrics-token", "shop.secret", "exports.secret", "offsite-key")}
 STALE_SECONDS = 20
 FORMED, JOINED = "forming a new cluster", "Welcome from"
 
@@ -48,6 +50,12 @@ def validate():
     run(f"kubectl apply --dry-run=server --validate=strict -f {work}/chart.yaml")
     run(f"helm template {RELEASE} --set replicas=2", error="replicas")
     run(f"helm template {RELEASE} --set replicaCount=5", error="replicaCount")
+
+    # Git on Windows checks out a symbolic link as a file that contains its target.
+    chart = shutil.copytree("config/helm/dynamo", work / "windows")
+    (chart / "prometheus-alerts.yml").write_text("../../prometheus-alerts.yml")
+    run(f"helm template dynamo {chart}")
+    run(f"helm template dynamo {chart} --set monitoring.enabled=true", error="checks out this symbolic link")
 
 
 def install():
@@ -104,7 +112,20 @@ def restart():
 
 def scale():
     scale_to(4)
+    assert "replicas: 4" in run(f"helm upgrade {RELEASE} --dry-run=server"), "Omitting replicas would remove a node."
+    roll_back()
     scale_to(3)
+
+
+def roll_back():
+    def grow_job():
+        [uid] = [job["metadata"]["uid"] for job in api.list("jobs", "batch") if "-grow-" in job["metadata"]["name"]]
+        return uid
+
+    step("Rolling back to a revision whose job has completed, as after a failed scale-down")
+    completed, revision = grow_job(), json.loads(run("helm status dynamo -o json"))["version"]
+    run(f"helm rollback dynamo {revision} --wait --wait-for-jobs")
+    assert grow_job() != completed, "The rollback would not rejoin nodes that have left."
 
 
 def scale_to(replicas):
@@ -128,8 +149,10 @@ def restore():
     run("kubectl delete pod dynamo-1 --wait=false")
     held = successor(old)
     until("the pod is held", lambda: held.has_logged("is held"))
-    held.execute("dynamo offsite fetch --from s3://backups/shop --to /var/lib/dynamo/backups")
-    held.execute("mv /var/lib/dynamo/data /var/lib/dynamo/old")
+    held.execute("dynamo offsite fetch --from s3://backups/shop --to /tmp/backups")
+    held.execute("sh -c 'rm -rf /var/lib/dynamo/backups && mkdir /var/lib/dynamo/backups'")
+    held.execute("cp -r /tmp/backups/dynamo-1 /var/lib/dynamo/backups/dynamo-1")
+    held.execute("sh -c 'ls /etc/dynamo-maintenance/$POD_NAME && mv -T /var/lib/dynamo/data /var/lib/dynamo/old'")
     held.execute("dynamo restore --from /var/lib/dynamo/backups/dynamo-1 --data /var/lib/dynamo/data")
     run("kubectl delete configmap dynamo-maintenance")
     until_ready(3)

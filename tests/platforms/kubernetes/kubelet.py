@@ -2,6 +2,7 @@
 import base64
 import http.client
 import os
+import shlex
 import shutil
 import ssl
 import subprocess
@@ -139,7 +140,7 @@ class Pod:
                  "DOTNET_TieredPGO=0", *variables, *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def execute(self, command):
-        assert self.start(command.split()).wait() == 0, f"{command} failed; see {self.log}."
+        assert self.start(shlex.split(command)).wait() == 0, f"{command} failed; see {self.log}."
 
     def has_logged(self, text):
         return text in self.log.read_text()

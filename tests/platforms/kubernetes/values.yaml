@@ -7,6 +7,7 @@ certManager:
   issuerRef: { name: test }
 accessKeys:
   - { id: shop, may: write, tables: [orders] }
+  - { id: exports, may: administer, s3-prefixes: ["s3://backups/exports"] }
 networkPolicy:
   enabled: true
   clients:

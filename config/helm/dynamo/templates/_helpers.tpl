@@ -8,6 +8,12 @@
 
 {{- define "dynamo.secret" }}{{ .Values.secret | default .Release.Name }}{{ end }}
 
+{{/* The number of nodes. An upgrade that omits the value must not decommission any. */}}
+{{- define "dynamo.replicas" }}
+{{- $current := dig "spec" "replicas" 3 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) }}
+{{- .Values.replicas | default $current | max 3 }}
+{{- end }}
+
 {{/* The directory with ca.crt and the nodes' certificate. */}}
 {{- define "dynamo.certificates" }}
 {{- if .Values.certManager.issuerRef }}/etc/dynamo-certificate{{ else }}/etc/dynamo-tls{{ end }}

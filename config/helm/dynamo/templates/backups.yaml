@@ -37,6 +37,7 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      activeDeadlineSeconds: {{ int .images.deadlineSeconds }}
       template:
         {{- include "dynamo.job" (dict "root" $ "command" $command "claim" $name) | nindent 8 }}
 {{- end }}{{ end }}

@@ -28,7 +28,8 @@ spec:
 {{- if .alerts }}
 {{- $rules := $.Files.Get "prometheus-alerts.yml" | fromYaml }}
 {{- if not $rules.groups }}
-{{- fail "This checkout has no symbolic links. Copy config/prometheus-alerts.yml into the chart's directory." }}
+{{- $cause := "The chart's prometheus-alerts.yml has no rules: Git on Windows checks out this symbolic link as text." }}
+{{- fail (print $cause " Replace it with a copy of config/prometheus-alerts.yml, or set monitoring.alerts=false.") }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1

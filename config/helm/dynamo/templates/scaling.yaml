@@ -8,9 +8,10 @@ dynamo wait has-data && exec dynamo cluster grow "$@"
 {{- end }}
 
 {{- $name := .Release.Name }}
+{{- $replicas := int (include "dynamo.replicas" .) }}
 {{- $shrink := list "dynamo" "cluster" "shrink" "--keep" }}
 {{- $grow := list "bash" "-c" (include "dynamo.grow" .) "grow" }}
-{{- range $i := until (int .Values.replicas) }}
+{{- range $i := until $replicas }}
 {{- $node := printf "%s-%d" $name $i }}
 {{- $shrink = append $shrink $node }}
 {{- with $.Values.zones }}{{ $node = printf "%s=%s" $node (include "dynamo.zone" (list . $i)) }}{{ end }}
@@ -28,17 +29,32 @@ spec:
   backoffLimit: 2
   template:
     {{- include "dynamo.job" (dict "root" . "command" $shrink) | nindent 4 }}
-{{- if gt (int .Values.replicas) 3 }}
+{{- if gt $replicas 3 }}
 {{- $pod := include "dynamo.job" (dict "root" . "command" $grow) }}
+{{- $job := printf "%s-grow-%s" $name (print $pod .Release.Revision | sha256sum | trunc 8) }}
 ---
 # This is not a hook: with --wait, a hook would run after the new pods are ready, which they are only once joined.
 # A job is immutable and runs once, so its name changes with its content and with every revision.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-grow-{{ print $pod .Release.Revision | sha256sum | trunc 8 }}
+  name: {{ $job }}
 spec:
   backoffLimit: 20
   template:
     {{- $pod | nindent 4 }}
+---
+# After a failed scale-down, the completed job above still exists, so a rollback would not rejoin the nodes.
+# A hook of the same name makes Helm delete it first.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $job }}
+  annotations:
+    helm.sh/hook: pre-rollback
+    helm.sh/hook-weight: "1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  template:
+    {{- include "dynamo.job" (dict "root" . "command" (list "true")) | nindent 4 }}
 {{- end }}

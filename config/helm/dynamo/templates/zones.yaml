@@ -3,7 +3,7 @@ A pod follows its volume, so these claims pin it to the zone that the ring assum
 rolling update would stop one pod in every zone at once.
 */}}
 {{- with $zones := .Values.zones }}
-{{- range $i := until (int $.Values.replicas) }}
+{{- range $i := until (int (include "dynamo.replicas" $)) }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
