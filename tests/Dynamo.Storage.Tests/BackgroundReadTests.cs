@@ -21,6 +21,7 @@ public sealed class BackgroundReadTests : IDisposable
             _folder.Options with { RedoLogBytes = 0, ReserveBytes = 4 * MiB, FreeBytes = _ => Free() });
         using var images = new SnapshotImages(_folder.Path, "akka", WaitTimeout);
         images.Open("id", new BackupMark(Ann, "cluster", 1, new Instant(1)));
+        images.Open("stalled", new BackupMark(Ann, "cluster", 1, new Instant(1)));
         using var reader = images.Find("id")!.OpenReader();
         var version = 0UL;
 
@@ -29,6 +30,8 @@ public sealed class BackgroundReadTests : IDisposable
         Assert.Equal(0, SecondsPerMiBAfter(writtenMiB: 3));
         Assert.Throws<StoreFailedException>(() => SecondsPerMiBAfter(writtenMiB: 11));
         Assert.Null(images.Find("id"));
+        Assert.Throws<StoreFailedException>(() => images.Find("stalled"));
+        Assert.Null(images.Find("stalled"));
         Assert.InRange(Free(), 1, 4 * MiB);
 
         double SecondsPerMiBAfter(int writtenMiB)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using Dynamo.Cli.Commands;
@@ -15,7 +16,7 @@ namespace Dynamo.Cli.Backup;
 /// <param name="rate">The node's maximum read rate in bytes per second; null for its default.</param>
 /// <param name="force">Whether to back up a node that is still refilling after losing its data.</param>
 /// <param name="keyFile">The key file with which the backup of an encrypted store is checked; null for none.</param>
-internal sealed class BackupDownloader(string folder, long? rate, bool force, string? keyFile = null)
+internal sealed class BackupDownloader(string folder, long? rate, bool force, string? keyFile = null) : IDisposable
 {
     private const string Path = "/admin/backup/image";
 
@@ -23,19 +24,33 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
     private static readonly TransientRetry Retry = new(TimeSpan.FromMinutes(1), TimeSpan.FromDays(20));
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
+    // The files stay open, so that no other run changes what has been hashed.
+    private readonly ConcurrentDictionary<NodeId, (StagedNodeBackup Files, byte[] Hashes)> _prepared = [];
+
     /// <summary>Returns whether a node name is safe to use as the name of a directory.</summary>
     public static bool IsDirectoryName(string name) => NodeId.TryParse(name, out _) && name.Trim('.').Length > 0;
+
+    /// <summary>Copies and hashes a node's previous backup, so that its image need not be open meanwhile.</summary>
+    public void Prepare(string name)
+    {
+        if (IsDirectoryName(name)) _prepared[new(name)] = Stage(new(name));
+    }
+
+    public void Dispose()
+    {
+        foreach (var (files, _) in _prepared.Values) files.Dispose();
+    }
 
     /// <summary>Downloads and stages the backup, resuming an interrupted download.</summary>
     /// <param name="node">A client for the node, whose identity has been verified.</param>
     /// <param name="name">The node's name.</param>
-    /// <param name="snapshot">The id of the snapshot whose image the node has open; null for a new image.</param>
+    /// <param name="snapshot">The snapshot whose image the node has open; null for a new image.</param>
     /// <param name="progress">Receives the completed and total numbers of bytes.</param>
     /// <param name="cancel">Cancels the download.</param>
     /// <exception cref="CommandFailure">The node does not respond, or cannot be backed up.</exception>
     /// <exception cref="IOException">The directory cannot be written.</exception>
     public async Task<StagedBackup> Run(
-        NodeClient node, string name, string? snapshot, Action<long, long> progress, CancellationToken cancel)
+        NodeClient node, string name, SnapshotSession? snapshot, Action<long, long> progress, CancellationToken cancel)
     {
         if (!IsDirectoryName(name))
             throw new CommandFailure(ExitCode.Failure, $"'{name}' cannot be used as a directory name.");
@@ -49,14 +64,15 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
     }
 
     private async Task<StagedBackup> Attempt(
-        NodeClient node, NodeId name, string? snapshot, Action<long> onReceived, Func<long> sent,
+        NodeClient node, NodeId name, SnapshotSession? snapshot, Action<long> onReceived, Func<long> sent,
         Action<long, long> progress, CancellationToken cancel)
     {
-        using var backup = OnDisk(() => new StagedNodeBackup(folder, name));
+        var (files, hashes) = _prepared.TryRemove(name, out var prepared) ? prepared : Stage(name);
+        using var backup = files;
         var chunk = ImageWireFormat.ChunkSizeFor(backup.Bytes);
         var path = $"{Path}?accept_encrypted=true&force={(force ? "true" : "false")}{(rate is null ? "" : $"&rate={rate}")}";
-        if (snapshot is not null) path += $"&snapshot={snapshot}";
-        using var response = await node.Open(path, ImageWireFormat.ContentType, OnDisk(() => ChunkHashes(backup, chunk)), cancel);
+        if (snapshot is not null) path += $"&snapshot={snapshot.Id}";
+        using var response = await node.Open(path, ImageWireFormat.ContentType, hashes, cancel);
         await using var frames = await response.Content.ReadAsStreamAsync(cancel);
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         var (head, bytes) = (new byte[ImageWireFormat.FrameHeaderBytes], new byte[ImageWireFormat.MaxChunkBytes]);
@@ -87,6 +103,7 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
                     at += chunk;
                     break;
                 case ImageWireFormat.End when image is { } whole && at >= whole.Bytes:
+                    if (snapshot is not null) await snapshot.Close(new BackupMember(name.Name, node));
                     var manifest = OnDisk(() => backup.Finish(whole.Bytes, whole.Mark, whole.HostKind, key));
                     return new StagedBackup(name.Name, backup, manifest, sent());
                 default:
@@ -99,6 +116,20 @@ internal sealed class BackupDownloader(string folder, long? rate, bool force, st
 
     private DataKey Unwrap(string text, NodeId name) => EncryptionCommands.Translating(() =>
         DataKey.Unwrap(WrappedKey.Parse(text) ?? throw MalformedResponse(name), OperatorKeys.Read(keyFile), "The store"));
+
+    private (StagedNodeBackup, byte[]) Stage(NodeId name) => OnDisk(() =>
+    {
+        var backup = new StagedNodeBackup(folder, name);
+        try
+        {
+            return (backup, ChunkHashes(backup, ImageWireFormat.ChunkSizeFor(backup.Bytes)));
+        }
+        catch
+        {
+            backup.Dispose();
+            throw;
+        }
+    });
 
     private static byte[] ChunkHashes(StagedNodeBackup backup, int chunk)
     {

@@ -15,7 +15,7 @@ internal sealed record ClusterBackupOptions(string Folder, long? Rate, int MaxPa
 
 /// <summary>One run of <c>dynamo backup --all</c>, which takes a snapshot if the cluster has consistent keys.</summary>
 internal sealed class ClusterBackup(
-    Terminal terminal, bool printsJson, BackupRotation rotation, ClusterBackupOptions options)
+    Terminal terminal, bool printsJson, BackupRotation rotation, ClusterBackupOptions options) : IDisposable
 {
     // An akka-persistence node exports its store before it responds to the request for its image.
     private static readonly TimeSpan ImageTimeout = TimeSpan.FromMinutes(15);
@@ -54,6 +54,8 @@ internal sealed class ClusterBackup(
         }
     }
 
+    public void Dispose() => _downloader.Dispose();
+
     private static string Size(long bytes) => $"{bytes / 1048576.0:0.0} MiB";
 
     // This never loads every disk at once, and needs space for only one staged backup.
@@ -76,7 +78,17 @@ internal sealed class ClusterBackup(
 
     private async Task TakeSnapshot(List<BackupMember> members, CancellationToken cancel)
     {
-        await using var session = new SnapshotSession(members, Report);
+        List<BackupMember> prepared = [];
+        foreach (var member in members)
+        {
+            await Reporting(member.Name, async () =>
+            {
+                await Task.Run(() => _downloader.Prepare(member.Name), cancel);
+                prepared.Add(member);
+            });
+        }
+
+        await using var session = new SnapshotSession(prepared, Report);
         var pause = await session.Take(options.MaxPauseMs, options.Force, cancel);
 
         // All at once, because each node's write-ahead log grows until its image is closed.
@@ -125,8 +137,8 @@ internal sealed class ClusterBackup(
         {
             var bar = bars?.AddTask(Markup.Escape(member.Name));
             await Reporting(member.Name, async () =>
-                staged[i] = await _downloader.Run(member.Client, member.Name, session?.Id, Show, cancel));
-            if (session is not null) await session.Close(member);
+                staged[i] = await _downloader.Run(member.Client, member.Name, session, Show, cancel));
+            if (session is not null && staged[i] is null) await session.Close(member);
 
             void Show(long done, long total) => bar?.MaxValue(Math.Max(1, total)).Value(done);
         }));

@@ -135,8 +135,8 @@ internal static class BackupCommand
         var terminal = session.Terminal;
         var rotation = BackupDownloader.OnDisk(() => new BackupRotation(options.Folder, cluster, options.Force));
         var members = new MemberConnector(node, cluster.Self, cluster.Id, session.Access(parse));
-        var code = await new ClusterBackup(terminal, session.WantsJson(parse), rotation, options)
-            .Run(members, cluster.Members, cancel);
+        using var backup = new ClusterBackup(terminal, session.WantsJson(parse), rotation, options);
+        var code = await backup.Run(members, cluster.Members, cancel);
         var isComplete = await CheckGroups(new SafetyClient(node, session.Access(parse)), terminal.Error, cancel);
         BackupDownloader.OnDisk(rotation.Finish);
         return isComplete || options.Force ? code : Math.Max(code, ExitCode.Failure);

@@ -37,9 +37,13 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
     }
 
     /// <summary>Returns an open image and restarts its idle timeout, or returns null.</summary>
+    /// <exception cref="StoreFailedException">The log is filling the disk, so the image has been closed.</exception>
     public ISnapshotImage? Find(string id)
     {
         if (_images.TryGetValue(id, out var image)) image.KeepAlive();
+
+        // A client whose download has stalled still renews the image.
+        image?.MeasureLogPressure();
         return image;
     }
 
@@ -64,6 +68,20 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
                 if (_phase == Phase.Closed) return;
                 _timer ??= new Timer(_ => Dispose());
                 _timer.Change(idleTimeout, Timeout.InfiniteTimeSpan);
+            }
+        }
+
+        public double MeasureLogPressure()
+        {
+            try
+            {
+                return image.MeasureLogPressure();
+            }
+            catch (StoreFailedException)
+            {
+                // The image outlives its readers, and would keep the log growing.
+                Dispose();
+                throw;
             }
         }
 
@@ -137,19 +155,7 @@ internal sealed class SnapshotImages(string folder, string runtime, TimeSpan idl
             return _buffer.AsMemory(0, count);
         }
 
-        public double MeasureLogPressure()
-        {
-            try
-            {
-                return description.MeasureLogPressure();
-            }
-            catch (StoreFailedException)
-            {
-                // The image outlives its readers, and would keep the log growing.
-                source.Dispose();
-                throw;
-            }
-        }
+        public double MeasureLogPressure() => source.MeasureLogPressure();
 
         public void Dispose() => _buffer = [];
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Dynamo.Cli.Http;
 
@@ -23,6 +24,36 @@ public sealed class SnapshotBackupTests : ClusterRestoreFixture
         var restored = await RestoreAll(cluster, PathOf("backups"));
         Assert.NotEmpty(Assert.Single((await ReadAll(cluster, Consistent)).Distinct()));
         Assert.All([taken.Text, copied.Text, .. restored], static text => Assert.Matches("snapshot [0-9a-f]+", text));
+    }
+
+    [Fact]
+    public async Task An_image_is_open_neither_while_the_last_backup_is_copied_nor_while_the_new_one_is_checked()
+    {
+        var cluster = await StartWithType(nodes: 1);
+        await Eventually("the keys are written", () => WriteAll(cluster, "v"));
+        var (backups, url) = (await Backup(cluster), cluster["node1"].Url);
+        bool? wasCopied = null, wasUnchecked = null;
+        IDisposable? requests = null;
+        using var listeners = DiagnosticListener.AllListeners.Subscribe(new Observer<DiagnosticListener>(listener =>
+        {
+            if (listener.Name != "HttpHandlerDiagnosticListener") return;
+            requests = listener.Subscribe(
+                new Observer<KeyValuePair<string, object?>>(sent => OnRequest($"{sent.Value}")),
+                static name => name == "System.Net.Http.Request");
+        }));
+
+        using (requests) Exits(0, await ToolRun.Of("backup", "--all", "--to", backups, "--url", url));
+
+        Assert.Equal((true, true), (wasCopied, wasUnchecked));
+
+        void OnRequest(string request)
+        {
+            bool Is(string step) => request.Contains(
+                $"{url.TrimEnd('/')}/admin/backup/snapshot?step={step}", StringComparison.Ordinal);
+            bool Has(string file) => File.Exists(Path.Combine(backups, "dynamo-backup.part", "node1", file));
+            if (Is("open")) wasCopied ??= Has("store.db");
+            if (Is("close")) wasUnchecked ??= Has("store.db") && !Has("manifest.json");
+        }
     }
 
     [Fact]
@@ -62,5 +93,16 @@ public sealed class SnapshotBackupTests : ClusterRestoreFixture
         var kept = Assert.Single(Directory.GetDirectories(Path.Combine(backups, "dynamo-backup.kept")));
         Assert.Contains("are snapshot", Exits(0, await Copy(kept, target)).Text);
         Assert.Equal(["v"], (await ReadAll(target, Consistent)).Distinct());
+    }
+
+    private sealed class Observer<T>(Action<T> onNext) : IObserver<T>
+    {
+        public void OnNext(T value) => onNext(value);
+
+        public void OnError(Exception error) => throw error;
+
+        public void OnCompleted()
+        {
+        }
     }
 }
