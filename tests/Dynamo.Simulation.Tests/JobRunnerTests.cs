@@ -20,7 +20,9 @@ public sealed class JobRunnerTests
 
             await t.Cluster.Delay(30 * Second);
             job.Error = null;
-            await t.Cluster.Delay(10 * Second);
+            await t.Cluster.Delay(60 * Second);
+            Assert.Single(_log);
+            await t.Cluster.Delay(100 * Second);
         });
 
         Assert.Equal(
@@ -36,7 +38,7 @@ public sealed class JobRunnerTests
     {
         var (broken, other) = (new Probe { IsDue = null }, new Probe());
         Run([broken, other], (t, _) => t.Until(() => Task.FromResult(other.Steps > 0 && _log.Count > 0)));
-        Assert.EndsWith("Unreadable.", Assert.Single(_log), StringComparison.Ordinal);
+        Assert.Equal(["sweep_failed: Scheduling 'Probing' has failed, and will be retried: Unreadable."], _log);
     }
 
     [Fact]

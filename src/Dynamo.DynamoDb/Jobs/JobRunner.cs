@@ -13,9 +13,11 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     private static readonly TimeSpan SignalCheckEvery = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxRest = TimeSpan.FromSeconds(1), StopTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarnEvery = TimeSpan.FromMinutes(10), WarnOfPollAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RecoveredAfter = TimeSpan.FromMinutes(2);
 
     private readonly long _startedAt = catalog.Store.Time.GetTimestamp();
     private readonly ConcurrentDictionary<Job, ConcurrentDictionary<string, Work>> _work = [];
+    private readonly ConcurrentDictionary<Job, Work> _listing = [];
     private readonly Work _polling = new();
 
     /// <summary>Raised for a step that has violated an invariant. The step is logged and retried.</summary>
@@ -88,9 +90,12 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
     private async Task Poll(IReadOnlyList<Job> jobs, JobPoll poll, bool isWoken)
     {
         await poll.Begin(isWoken).ConfigureAwait(false);
-        Exception? failure = null;
-        foreach (var job in jobs) failure = await Try(() => StartDue(job, poll)).ConfigureAwait(false) ?? failure;
-        if (failure is not null) throw failure;
+        foreach (var job in jobs)
+        {
+            var error = await Try(() => StartDue(job, poll)).ConfigureAwait(false);
+            if (poll.Cancel.IsCancellationRequested) return;
+            Report(_listing.GetOrAdd(job, static _ => new()), $"Scheduling '{job.Activity}'", error, WarnOfPollAfter);
+        }
     }
 
     private async Task StartDue(Job job, JobPoll poll)
@@ -108,9 +113,10 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         {
             var work = known.GetOrAdd(step.Key, _ => new Work());
             work.Step = step;
-            if (work.Running.IsCompleted && (step.IsUrgent || Uptime >= work.NotBefore))
-                work.Running = Repeat(job, work, poll.Cancel);
-            else if (step.IsUrgent) work.Woken.TrySetResult();
+            if (step.IsUrgent) work.Woken.TrySetResult();
+            if (!work.Running.IsCompleted || (Uptime < work.NotBefore && !work.Woken.Task.IsCompleted)) continue;
+            work.Woken = new TaskCompletionSource();
+            work.Running = Repeat(job, work, poll.Cancel);
         }
     }
 
@@ -121,7 +127,11 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
             var pause = step.RetryAfter ?? job.RetryAfter ?? TimeSpan.Zero;
             var error = await Try(() => job.Slots.Run(Step, cancel)).ConfigureAwait(false);
             if (cancel.IsCancellationRequested) return;
-            Report(work, $"{job.Activity} {step.Table}", error, job.WarnAfter);
+
+            // A step that a poll starts also succeeds while another node has the claim, which proves no recovery.
+            if (error is not null) work.FailedAt = Uptime;
+            if (error is not null || job.RetryAfter is not null || Uptime - work.FailedAt >= RecoveredAfter)
+                Report(work, $"{job.Activity} {step.Table}", error, job.WarnAfter);
 
             // The cause of the failure may prevent storing it too, so the retry does not wait for that.
             if (error is not null && step.Kind is not null)
@@ -178,7 +188,7 @@ internal sealed class JobRunner(Catalog catalog, Action<EventLevel, string, stri
         public volatile string? Error;
         public volatile TaskCompletionSource Woken = new();
         public Task Running = Task.CompletedTask;
-        public TimeSpan NotBefore, FailingSince;
+        public TimeSpan NotBefore, FailingSince, FailedAt;
         public TimeSpan? WarnedAt;
     }
 }
