@@ -121,6 +121,10 @@ internal sealed class ItemClients(TableCluster cluster, RunJournal journal)
         Record(table, write with { Outcome = outcome });
         if (response.IsOk && accesses.Length == ItemNames.Bulk.Length)
             journal.Situations.Add("a transaction of 100 items");
+
+        // The items are still locked for a moment after the response.
+        if (response.IsOk && accesses.Length > 1 && table.Indexes is [.., { IsOn: true }])
+            await QueryIndex(table, ItemNames.GroupOf(write.Id));
     }
 
     private async Task<ApiResponse> Send(Requests requests, MapOperation write)
