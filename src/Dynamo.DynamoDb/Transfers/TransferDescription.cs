@@ -78,7 +78,7 @@ internal sealed class TransferDescription(ApiCall call, TransferRecord record)
 
     private void WriteTableAndTimes()
     {
-        Json.WriteString("TableArn", TableArn);
+        Json.WriteString(nameof(TableArn), TableArn);
         Json.WriteTime("StartTime", record.StartedAt);
         if (record.EndedAt is { } end) Json.WriteTime("EndTime", end);
     }
