@@ -63,7 +63,7 @@ public sealed class S3RequestTests : IAsyncLifetime
     public async Task A_redirect_is_not_followed()
     {
         var requests = 0;
-        var other = await Serve(_ => Task.FromResult(requests++));
+        var other = await Serve(http => http.Response.WriteAsync($"Request {++requests}"));
         var store = Open(await Serve(http =>
         {
             http.Response.Redirect(other.Endpoint.ToString(), permanent: false, preserveMethod: true);
