@@ -11,6 +11,7 @@ internal sealed class Follower
     // The pause between two requests is this fraction of the time for which the peer has been idle.
     private const int IdleDivisor = 16, MaxRelayWaits = 5;
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100), MaxPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SkipRelayWaitsFor = TimeSpan.FromSeconds(30);
 
     private readonly LocalReplica _local;
     private readonly Replica _peer;
@@ -18,6 +19,8 @@ internal sealed class Follower
     private readonly ImageWriter _writer;
     private ulong _process;
     private long _changedAt;
+    private long? _relayWaitFailedAt;
+    private StepCost _cost;
 
     public Follower(LocalReplica local, Replica peer)
     {
@@ -39,8 +42,11 @@ internal sealed class Follower
     /// <summary>Applies the next batch of changes, and returns the time to wait before the following one.</summary>
     public async Task<TimeSpan> Step(CancellationToken cancel)
     {
+        // A rejected key can be in any shard, and its write is safe only if that shard's position is unchanged.
+        var rejected = _writer.TakeRejected();
+        var isShared = Sharing.IsOn && rejected is null;
+
         // The process stays unknown unless this step succeeds, so the cursor is read and verified after any failure.
-        var isShared = Sharing.IsOn;
         var process = isShared ? 0 : _process;
         (_process, IsAtEnd) = (0, false);
         try
@@ -52,7 +58,7 @@ internal sealed class Follower
             if (_cursor.Shards is [] || (isFirstCopy && !_local.FirstCopy.TryTake(set, _peer.Id))) return MaxPause / 2;
             var pull = new PullRequest(_peer.Region, _cursor.Value, process)
             {
-                Rejected = _writer.TakeRejected(),
+                Rejected = rejected,
                 Shards = _cursor.Shards,
                 TakesOffers = !isFirstCopy && set.MergesBySetting(),
             };
@@ -67,14 +73,12 @@ internal sealed class Follower
 
     private async Task<TimeSpan> Pull(PullRequest pull, CancellationToken cancel)
     {
-        var startedAt = Time.GetTimestamp();
-        var batch = await _local.Call<ChangeBatch>(_peer, pull).ConfigureAwait(false);
-        var pulling = Time.GetElapsedTime(startedAt);
+        _cost = default;
+        var batch = await Fetch(pull).ConfigureAwait(false);
 
         // A copy waits until the sharing has ended, because its source must first check all shards for a rollback.
         if (pull.Shards is not null && batch.Next.Copy is not null) return MaxPause;
-        if (!await _writer.Apply(batch, cancel).ConfigureAwait(false)) return MinPause;
-        var applying = Time.GetElapsedTime(startedAt) - pulling;
+        if (!await Apply(batch, cancel).ConfigureAwait(false)) return MinPause;
         if (batch.Offers is not null && !await FetchOffered(batch, cancel).ConfigureAwait(false)) return MinPause;
         IsAtEnd = _cursor.IsAt(batch.Next);
         if (!IsAtEnd)
@@ -83,12 +87,29 @@ internal sealed class Follower
             _changedAt = Time.GetTimestamp();
 
             // A peer that makes offers can also read single shards.
-            if (pull.TakesOffers) Sharing.OnStep(pull, batch, pulling, applying);
+            if (pull.TakesOffers) Sharing.OnStep(pull, batch, _cost);
         }
 
         if (pull.Shards is null) _process = batch.Process;
         var idle = Time.GetElapsedTime(_changedAt).Ticks;
         return TimeSpan.FromTicks(batch.HasMore ? 0 : Math.Clamp(idle / IdleDivisor, MinPause.Ticks, MaxPause.Ticks));
+    }
+
+    private async Task<ChangeBatch> Fetch(PullRequest pull)
+    {
+        var startedAt = Time.GetTimestamp();
+        var batch = await _local.Call<ChangeBatch>(_peer, pull).ConfigureAwait(false);
+        _cost.Pulling += Time.GetElapsedTime(startedAt);
+        return batch;
+    }
+
+    private async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
+    {
+        var startedAt = Time.GetTimestamp();
+        var isApplied = await _writer.Apply(batch, cancel).ConfigureAwait(false);
+        _cost.Applying += Time.GetElapsedTime(startedAt);
+        _cost.Items += batch.Images.Length;
+        return isApplied;
     }
 
     // Returns false if the batch is outdated.
@@ -100,10 +121,11 @@ internal sealed class Follower
         // A relayed write is probably on its way from its writer, so it is not fetched while such writes arrive.
         for (var waits = 0; waits < MaxRelayWaits && offering.Next.Copy is null && missing.Exists(IsRelayed); waits++)
         {
+            if (_relayWaitFailedAt is { } failedAt && Time.GetElapsedTime(failedAt) < SkipRelayWaitsFor) break;
             var before = missing.Count;
             await Task.Delay(MaxPause, Time, cancel).ConfigureAwait(false);
             missing = await Missing(missing, cancel).ConfigureAwait(false);
-            if (missing.Count == before) break;
+            if (missing.Count == before) _relayWaitFailedAt = Time.GetTimestamp();
         }
 
         while (missing.Count > 0)
@@ -112,8 +134,8 @@ internal sealed class Follower
             var names = missing.Select(static offer => new ReadOnlyMemory<byte>(offer.Key.Name.ToArray()))
                 .Take(PullRequest.MaxWanted).TakeWhile((name, i) => (bytes += name.Length) <= MaxWantedBytes || i == 0);
             var fetch = new PullRequest(_peer.Region, offering.Next, offering.Process) { Wanted = [.. names] };
-            var batch = await _local.Call<ChangeBatch>(_peer, fetch).ConfigureAwait(false);
-            if (batch.Served < 1 || !await _writer.Apply(batch, cancel).ConfigureAwait(false)) return false;
+            var batch = await Fetch(fetch).ConfigureAwait(false);
+            if (batch.Served < 1 || !await Apply(batch, cancel).ConfigureAwait(false)) return false;
             missing.RemoveRange(0, batch.Served);
         }
 

@@ -14,7 +14,7 @@ internal sealed class ReplicaPace(SweepStore store, Action<string> wake)
 
     private readonly Lock _lock = new();
     private readonly SortedSet<string> _resting = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, TimeSpan> _durations = [];
+    private readonly Dictionary<string, (long Latest, long Shortest)> _durations = [];
     private long _wokenAt = store.Time.GetTimestamp();
     private double _phase;
 
@@ -70,9 +70,12 @@ internal sealed class ReplicaPace(SweepStore store, Action<string> wake)
     {
         lock (_lock)
         {
-            var previous = _durations.GetValueOrDefault(key);
-            _durations[key] = store.Time.GetElapsedTime(startedAt);
-            var delay = Math.Min(previous.Ticks, _durations[key].Ticks) - SlowFrom.Ticks;
+            var took = store.Time.GetElapsedTime(startedAt).Ticks;
+            var (previous, shortest) = _durations.GetValueOrDefault(key, (took, took));
+            _durations[key] = (took, Math.Min(took, shortest));
+
+            // The shortest call shows the distance, which is not congestion.
+            var delay = Math.Min(previous, took) - Math.Max(SlowFrom.Ticks, shortest * 3 / 2);
             return TimeSpan.FromTicks(Math.Clamp(delay * BackoffFactor, 0, Cycle.Ticks / BackoffsPerCycle));
         }
     }

@@ -65,6 +65,10 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
         {
             yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), follower.Sharing.OnBusy);
             yield return (ReplicaSignals.NameOf(ReplicaSignal.Busy, peer), Pace.Wake);
+
+            // A follower that backs off is not resting, so the pace does not wake it.
+            var key = KeyOf(Kind.Follow, peer);
+            yield return (ReplicaSignals.NameOf(ReplicaSignal.Needed, local.Id), () => Jobs.Wake(job, key));
         }
     }
 
@@ -185,9 +189,19 @@ internal sealed class ReplicaWorker(Replicator job, LocalReplica local, ReplicaS
             ?? StatusOf(peer, await ReplicaStatus.Read(local.Store, _set).ConfigureAwait(false));
         var startedAt = Time.GetTimestamp();
         var isIdle = !HasNews && known.BehindSince is null && _set.MergesBySetting();
-        var next = _peers[peer.Id] = await known.Refresh(local, peer, isIdle).ConfigureAwait(false);
+        PeerStatus next;
+        try
+        {
+            next = _peers[peer.Id] = await known.Refresh(local, peer, isIdle).ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            _peers[peer.Id] = known with { Error = error.Message };
+            throw;
+        }
+
         if (next.BehindSince is not null) Pace.Wake();
-        if (next.Failures == 2) job.CheckAll();
+        if (next.Failures == 2 || (next.RemoteError is not null && known.RemoteError is null)) job.CheckAll();
         return (next.Error ?? next.RemoteError) is { } fault ? throw ApiException.Unavailable(fault)
             : SteadyInterval + Pace.BackoffOf(KeyOf(Kind.Sync, peer.Id), startedAt);
     }

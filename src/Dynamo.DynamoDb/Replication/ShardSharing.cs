@@ -36,9 +36,9 @@ internal sealed class ShardSharing(LocalReplica local, ulong peer)
     }
 
     /// <summary>Notes a stored step, and asks for help if applying it, not the link, was the limit.</summary>
-    public void OnStep(PullRequest pull, ChangeBatch batch, TimeSpan pulling, TimeSpan applying)
+    public void OnStep(PullRequest pull, ChangeBatch batch, StepCost cost)
     {
-        _stepTime = pulling + applying;
+        _stepTime = cost.Pulling + cost.Applying;
         if (pull.Shards is null) _shards = [];
         foreach (var i in pull.Shards ?? []) _shards[i].At = batch.Next.Shards[i];
         if (pull.Cursor is not { Copy: null } from || batch.Next.Copy is not null) return;
@@ -46,8 +46,11 @@ internal sealed class ShardSharing(LocalReplica local, ulong peer)
         var minItems = local.Store.Limits.MinSharedItems;
         var scale = (double)from.Shards.Length / (pull.Shards?.Length ?? from.Shards.Length);
         var advanced = from.Shards.Zip(batch.Next.Shards).Count(static shard => shard.First != shard.Second);
-        var isBusy = batch.Images.Length * scale >= minItems && applying * scale > pulling && advanced * scale > 1;
+        var isBusy = cost.Items * scale >= minItems && cost.Applying * scale > cost.Pulling && advanced * scale > 1;
         if ((isBusy || minItems == 0) && local.Nodes() is [var leader, _, ..] && leader == local.Service.Node.Self)
             local.Signal(ReplicaSignal.Busy, peer);
     }
 }
+
+/// <summary>The items that a follower's step has received, and the time for fetching and for applying them.</summary>
+internal record struct StepCost(int Items, TimeSpan Pulling, TimeSpan Applying);
