@@ -33,9 +33,10 @@ internal static class OffsiteScenario
             "'TableName':'bench','PointInTimeRecoverySpecification':{'PointInTimeRecoveryEnabled':true}");
         load.Begin(env.Nodes);
 
-        // The wait is the warm-up. Archiving comes first, so that a further gain from the JIT counts against it.
+        // Archiving comes first, so that a further gain from the JIT counts against it.
         await Run(env, fleet, "start");
         await Run(env, fleet, "wait");
+        await Task.Delay(TimeSpan.FromSeconds(env.WarmUp), cancel);
         yield return await Measure(Archiving, fleet, () => Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel));
         await Run(env, fleet, "stop");
         yield return await Measure(Recovery, fleet, () => Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel));
