@@ -62,15 +62,44 @@ public class ReplicationCostTests(ITestOutputHelper output)
             Assert.Contains("east to west", $"{await r.East.Insist("DescribeReplicas", new { TableName = table })}");
     });
 
+    [Fact]
+    public void All_idle_tables_report_a_peer_that_cannot_call_back() => Run([One, One], async r =>
+    {
+        var tables = await r.Create(20);
+        await r.East.Delay(60 * Second);
+
+        r.Network.Cut(r.West, r.East, 600 * Second);
+        await r.East.Delay(20 * Second);
+
+        foreach (var table in tables)
+            Assert.Contains("west reports", $"{await r.East.Insist("DescribeReplicas", new { TableName = table })}");
+    });
+
+    [Fact]
+    public void An_unexpected_failure_of_an_exchange_is_reported_while_it_lasts() => Run([One, One], async r =>
+    {
+        await r.Create(1);
+        var send = r.East.Region.Peers["west"];
+
+        r.East.Region.Peers["west"] = (operation, body) =>
+            operation.Name == "Sync" ? throw new InvalidOperationException("planted") : send(operation, body);
+        await r.East.Delay(10 * Second);
+        Assert.Contains("planted", $"{await r.East.Insist("DescribeReplicas", Table.Table())}");
+
+        r.East.Region.Peers["west"] = send;
+        await r.East.Delay(10 * Second);
+        Assert.DoesNotContain("planted", $"{await r.East.Insist("DescribeReplicas", Table.Table())}");
+    });
+
     // Slow disks scale the rates down: a single node then applies less than this load.
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_busy_table_keeps_up_on_all_nodes_and_survives_a_stuck_one(bool sticks) =>
+    [InlineData(20, false)]
+    [InlineData(6, true)]
+    public void A_busy_table_keeps_up_on_all_nodes_and_survives_a_stuck_one(int seconds, bool sticks) =>
         Run([One, Three with { SyncTime = TimeSpan.FromMilliseconds(40) }], async r =>
         {
-            const int perSecond = 200;
-            var items = perSecond * (sticks ? 6 : 20);
+            const int perSecond = 250;
+            var items = perSecond * seconds;
             await r.Create(1);
             await Put(r.East, Name, -1);
             await r.UntilWestHas(1);

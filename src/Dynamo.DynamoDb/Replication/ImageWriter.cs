@@ -24,9 +24,12 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
     public async Task<bool> Apply(ChangeBatch batch, CancellationToken cancel)
     {
         if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion).ConfigureAwait(false);
-        foreach (var images in batch.Images.Chunk(ChunkSize * ParallelChunks))
+
+        // Shards seldom divide evenly among the nodes, and a node with two must apply twice as much to keep up.
+        var parallel = cursor.Shards is { Length: > 1 } ? 2 * ParallelChunks : ParallelChunks;
+        foreach (var images in batch.Images.Chunk(ChunkSize * parallel))
         {
-            var chunks = images.Chunk(Math.Max(MinChunkSize, (images.Length + 1) / ParallelChunks));
+            var chunks = images.Chunk(Math.Max(MinChunkSize, (images.Length + parallel - 1) / parallel));
             var results = await Task.WhenAll(chunks.Select(chunk => Apply(chunk, cancel))).ConfigureAwait(false);
             if (results.Contains(false)) return false;
         }
