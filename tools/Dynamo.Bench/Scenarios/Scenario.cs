@@ -97,6 +97,14 @@ internal sealed record Scenario(
         {
             Schedule = RegionsScenario.Schedule,
         },
+        new("regions-peak", false, "a global table at its peak rate of writes", RegionLoadScenarios.Peak)
+        {
+            Schedule = RegionLoadScenarios.PeakSchedule,
+        },
+        new("regions-idle", false, "the CPU time of 100 idle global tables, and of one", RegionLoadScenarios.Idle)
+        {
+            Schedule = RegionLoadScenarios.IdleSchedule,
+        },
         new(
             "overload", false, "a table with all features: peak rate, busy neighbours, overload and recovery",
             OverloadScenario.Round)
@@ -243,6 +251,7 @@ internal sealed record Scenario(
         .. ConsistentScenario.Comparisons,
         .. TransactionsScenario.Comparisons,
         RegionsScenario.Comparison,
+        RegionLoadScenarios.Comparison,
         .. OverloadScenario.Comparisons,
         .. DynamoDbScenario.Comparisons,
         .. PatternsScenario.Comparisons,
@@ -270,6 +279,7 @@ internal sealed record Scenario(
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
         .. RegionsScenario.Limits,
+        RegionLoadScenarios.Limit,
         .. TasksScenario.Limits,
         QueueScenario.Limit,
         PressureScenarios.Limit,
