@@ -9,7 +9,7 @@ namespace Dynamo.Actors;
 /// <summary>The parent of a node's actors, <c>/user/dynamo</c>.</summary>
 /// <remarks>
 /// Once a second it checks the store's health, the cluster link and the cluster key file. It stops the node if a child
-/// dies, or if any actor runs out of memory: that can interrupt any update of the state that the actors share.
+/// dies, or if an actor of the node or of Akka runs out of memory: that can interrupt any update of shared state.
 /// </remarks>
 internal sealed class DynamoRoot : UntypedActor, IWithTimers
 {
@@ -72,7 +72,8 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     protected override void OnReceive(object message)
     {
         if (message is Terminated dead) NodeFailure.OnTerminated(Context.System, _wiring, dead.ActorRef);
-        if (message is Akka.Event.Error error && error.Cause?.GetBaseException() is OutOfMemoryException)
+        if (message is Akka.Event.Error error && error.Cause?.GetBaseException() is OutOfMemoryException
+            && !IsApplicationActor(error.LogSource))
             NodeFailure.Report(
                 Context.System, _wiring, $"{error.LogSource} has run out of memory. Give the process more memory.");
         if (message is CertificateRead read)
@@ -92,6 +93,10 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
             EventLevel.Info, EventNames.NodeStopped, "dynamo.node", $"{_wiring.Self} has stopped.",
             ("in_order", !NodeFailure.Of(Context.System).IsCompleted));
     }
+
+    // A log source contains an actor's path, which may be followed by "#uid" or a bracket.
+    private static bool IsApplicationActor(string logSource) =>
+        logSource.Split("/user/", 2) is [_, var path] && path.Split('/', '#', ')', ']')[0] != Name;
 
     private static NodeActors StartActors(NodeWiring wiring, TaskCompletionSource ready) => new(
         Peers: Start(PeerActor.Name, () => new PeerActor(wiring), servesRequests: true),

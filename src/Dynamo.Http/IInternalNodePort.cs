@@ -25,6 +25,9 @@ internal interface IInternalNodePort : INodePort
     /// <summary>Whether the node is about to stop, so that clients should not keep their connections.</summary>
     bool IsStopping => false;
 
+    /// <summary>The fatal fault that has stopped the node's actors, or null.</summary>
+    string? Failure => null;
+
     /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
     bool MayLackType(string name);
 

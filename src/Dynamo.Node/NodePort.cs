@@ -116,10 +116,12 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
         return Task.FromResult(reason);
     }
 
+    public string? Failure => NodeFailure.Of(_node.ActorSystem) is { IsCompleted: true } fault ? fault.Result : null;
+
     /// <summary>Returns the reason why the node cannot serve requests, or "" if it can.</summary>
     public string WhyNotServing()
     {
-        if (NodeFailure.Of(_node.ActorSystem) is { IsCompleted: true } failure) return failure.Result;
+        if (Failure is { } failure) return failure;
         var view = _node.View;
         return NodeStatus.Reason(view.Rings?.Absence ?? "", StartupReasonOf(view), _node.Store.Error);
     }

@@ -38,12 +38,27 @@ public sealed class FatalFaultTests
         await AssertFailed(table, "/user/dynamo/ring has run out of memory");
     }
 
+    [Fact]
+    public async Task A_node_ignores_an_actor_of_the_application_that_has_run_out_of_memory()
+    {
+        await using var table = await TableNode.Start();
+
+        foreach (var actor in (string[])["dynamo-app", "dynamo#1"])
+        {
+            table.Node.Actors.ActorSystem.EventStream.Publish(new Akka.Event.Error(
+                new InsufficientMemoryException(), $"akka://dynamo/user/{actor}", typeof(ActorBase), "Failed."));
+        }
+
+        await AssertFailed(table, "/user/dynamo#1 has run out of memory");
+    }
+
     private static async Task AssertFailed(TableNode table, string cause)
     {
         await Eventually("the actors have stopped", () => table.Node.Actors.ActorSystem.WhenTerminated.IsCompleted);
         Assert.Contains(cause, (await Assert.ThrowsAsync<NodeFailedException>(() => table.Node.Ended)).Message);
         await table.WhenLogged(EventNames.Fault);
-        foreach (var url in (string[])[$"{table.Node.Url}/health/ready", table.Node.DynamoDbUrl])
+        string[] probes = [$"{table.Node.Url}/health/live", $"{table.Node.Url}/health/ready", table.Node.DynamoDbUrl];
+        foreach (var url in probes)
         {
             using var health = await TableNode.Http.GetAsync(new Uri(url));
             Assert.Equal(HttpStatusCode.ServiceUnavailable, health.StatusCode);

@@ -3,8 +3,10 @@ namespace Dynamo.Http;
 /// <summary>Liveness and readiness probes. They need no token.</summary>
 internal static class HealthEndpoints
 {
-    /// <summary>Responds with 200 whenever the process is responsive.</summary>
-    public static Task Live(HttpRequestContext ctx) => HttpResponses.Text(ctx, 200, "The process works.");
+    /// <summary>Responds with 200 unless a fatal fault has stopped the node, which then needs a restart.</summary>
+    public static Task Live(HttpRequestContext ctx) => ctx.Node is IInternalNodePort { Failure: { } failure }
+        ? HttpResponses.Error(ctx, 503, new DynamoError(ErrorCode.Unavailable, failure))
+        : HttpResponses.Text(ctx, 200, "The process works.");
 
     /// <summary>Responds with 200 if the node accepts requests, otherwise with 503 and the reason.</summary>
     public static async Task Ready(HttpRequestContext ctx)
