@@ -13,14 +13,17 @@ public class CatalogContentionTests(ITestOutputHelper output)
     public void Changing_300_tables_at_once_takes_a_few_messages_for_each() => Run(Of(3), async t =>
     {
         var tables = Enumerable.Range(0, Count).Select(static n => new Requests($"table-{n}")).ToList();
-        foreach (var table in tables) await t.Cluster.Insist("CreateTable", table.Create(false, false));
+        foreach (var table in tables) await t.Cluster.Insist("CreateTable", table.Create(false, false, kind: null));
 
         var tags = await Measure("TagResource", static table => Tag(table, "team", "shop"));
-        var updates = await Measure("UpdateTable", static t => new { t.TableName, DeletionProtectionEnabled = true });
+        var updates = await Measure("UpdateTable", static table =>
+            new { table.TableName, DeletionProtectionEnabled = true, TableClass = "STANDARD_INFREQUENT_ACCESS" });
+        var stamped = await Measure("TagResource", static it => Tag(it, IndexKinds.TableTag, IndexKinds.Colocated));
 
-        output.WriteLine($"Messages per call: {tags} for a tag, {updates} for another change.");
+        output.WriteLine($"Messages per call: {tags} for a tag, {updates} for settings, {stamped} with the stamp.");
         Assert.InRange(tags, 1, 16);
-        Assert.InRange(updates, 1, 60);
+        Assert.InRange(updates, 1, 16);
+        Assert.InRange(stamped, 17, 60);
         var changed = await t.Service.Catalog.List();
         Assert.Equal(Count, changed.Count(static table => table.IsDeletionProtected && table.Tags["team"] == "shop"));
         return true;

@@ -10,11 +10,19 @@ internal sealed partial class Catalog
 
     private Key StampKey => field ??= CatalogStamp.KeyIn(_node.Ring);
 
-    // Only the tags that start with "dynamo:" have a meaning here, so nothing reads the others from a cache.
-    private static bool DiffersOnlyInUserTags(TableDefinition old, TableDefinition changed) =>
-        old.Tags.Except(changed.Tags).Concat(changed.Tags.Except(old.Tags))
-            .All(static tag => !tag.Key.StartsWith("dynamo:", StringComparison.Ordinal))
-        && TableCodec.Encode(changed with { Tags = old.Tags }).Equals(TableCodec.Encode(old));
+    // Nothing reads these from a cache: tags without "dynamo:", deletion protection, and a regional table's settings.
+    private static bool KeepsCaches(TableDefinition old, TableDefinition changed)
+    {
+        var reverted = changed with
+        {
+            Tags = old.Tags,
+            IsDeletionProtected = old.IsDeletionProtected,
+            Settings = old.Replicas is null ? old.Settings : changed.Settings,
+        };
+        return old.Tags.Except(changed.Tags).Concat(changed.Tags.Except(old.Tags))
+                .All(static tag => !tag.Key.StartsWith("dynamo:", StringComparison.Ordinal))
+            && TableCodec.Encode(reverted).Equals(TableCodec.Encode(old));
+    }
 
     // Of all concurrent swaps of the stamp only one succeeds, so without turns the work grows with their square.
     private async Task<Outcome> ExecuteInTurn(ConsistentWriteRequest request)

@@ -178,7 +178,7 @@ internal sealed partial class Catalog
             var changed = change(entry.Table).Following(entry.Table, _clock.GetUtcNow());
             AssertSuccessor(entry.Table, changed);
             var value = TableCodec.Encode(changed);
-            var keepsCaches = DiffersOnlyInUserTags(entry.Table, changed);
+            var keepsCaches = KeepsCaches(entry.Table, changed);
             if (!value.Equals(entry.Found.Siblings[0].Value)
                 && !await TryWrite(key, entry.Found, value, keepsCaches).ConfigureAwait(false)) continue;
             Forget(changed.Name);
