@@ -34,12 +34,12 @@ internal sealed class TableAdmission(
     public Headroom Headroom { get; } = new(time, 2 * settings.QueueTarget);
 
     /// <summary>The budget for the items that calls read or write, and for their responses.</summary>
-    public ByteBudget ItemBytes { get; } = new(memoryBytes / MemoryShares, time);
+    public ItemBudget ItemBytes { get; } = new(memoryBytes / MemoryShares, time);
 
     /// <summary>The budget for request bodies. It is separate, because calls hold those while they wait.</summary>
-    public ByteBudget BodyBytes { get; } = new(2 * (memoryBytes / MemoryShares), time);
+    public ByteBudget BodyBytes { get; } = new(2 * (memoryBytes / MemoryShares));
 
-    private TimeSpan Now => time.GetElapsedTime(_startedAt);
+    public TimeSpan Now => time.GetElapsedTime(_startedAt);
 
     /// <summary>Returns the part of a write's latency that distant nodes explain.</summary>
     public static TimeSpan DistanceOf(INodePort node) =>
@@ -71,10 +71,10 @@ internal sealed class TableAdmission(
     }
 
     /// <summary>Waits for room in <see cref="ItemBytes"/>. Returns false if the call is throttled.</summary>
-    public async ValueTask<bool> Reserve(string table, long bytes)
+    public async ValueTask<bool> Reserve(ItemBudget.Reservation call)
     {
-        if (await ItemBytes.Reserve(bytes, settings.RequestTimeout / 5).ConfigureAwait(false)) return true;
-        node.Telemetry()?.RecordThrottled(table);
+        if (await ItemBytes.Reserve(call, settings.RequestTimeout / 5).ConfigureAwait(false)) return true;
+        node.Telemetry()?.RecordThrottled(call.Table);
         return false;
     }
 

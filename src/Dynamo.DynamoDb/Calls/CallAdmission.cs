@@ -7,14 +7,15 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     private const int ItemsOfPage = 16;
 
     private readonly List<Ticket> _tickets = new(1);
-    private long _reserved;
+    private List<ItemBudget.Reservation>? _reserved;
+    private bool _hasWaitedForMemory;
 
     /// <summary>Waits for the call's turn on a table, and throws if it is throttled.</summary>
-    public ValueTask Enter(TableDefinition table, int cost)
+    public ValueTask Enter(TableDefinition table, int cost, int maxItems = ItemsOfPage)
     {
         // Throwing is most of the cost of a rejection.
         var entering = admission.Enter(table.Name, cost);
-        var items = cost == CallCost.Page ? ItemsOfPage : 1;
+        var items = cost == CallCost.Page ? Math.Min(maxItems, ItemsOfPage) : 1;
         return entering.IsCompletedSuccessfully ? Add(table, items, entering.Result) : AddLater(table, items, entering);
     }
 
@@ -41,8 +42,9 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
 
         // One reservation serves all tables, because calls that held a part could wait for each other.
         all.RemoveAll(item => rejections.ContainsKey(item.Table.Name));
-        if (all is [var first, ..])
-            await Reserve(first.Table, all.Sum(item => sizes.Estimate(item.Table.Bucket))).ConfigureAwait(false);
+        var bytes = all.Sum(item => sizes.Estimate(item.Table.Bucket));
+        var isBulky = all.Count > 1 && all.Exists(item => sizes.HasLargeItems(item.Table.Bucket));
+        if (all is [var first, ..]) await Reserve(new(first.Table.Name, bytes, isBulky)).ConfigureAwait(false);
         foreach (var (table, _) in rejections) usage?.OnThrottled(table);
         return rejections;
     }
@@ -53,13 +55,17 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfPage(items, bytes);
     }
 
-    /// <summary>Releases the call's turns once its operation has ended, and returns that operation.</summary>
+    /// <summary>Releases the call's turns once its operation has ended, and returns its result.</summary>
     public async Task<Task> LeaveAfter(Task operation)
     {
         await operation.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        admission.ItemBytes.Release(_reserved);
+        _reserved?.ForEach(admission.ItemBytes.Release);
         foreach (var ticket in _tickets) admission.Leave(ticket, operation.IsCompletedSuccessfully);
-        return operation;
+
+        // The wait has used up a part of the call's time, so the timeout does not show that any node has failed.
+        return _hasWaitedForMemory && operation.Exception?.InnerException is ApiException { IsCleanTimeout: true }
+            ? Task.FromException(ByteBudget.Rejection())
+            : operation;
     }
 
     private async ValueTask AddLater(TableDefinition table, int items, ValueTask<Ticket?> entering) =>
@@ -69,13 +75,20 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     {
         if (ticket is null) return ValueTask.FromException(TableAdmission.Rejection(table.Name));
         _tickets.Add(ticket);
-        return Reserve(table, items * sizes.Estimate(table.Bucket));
+        var isBulky = items > 1 && sizes.HasLargeItems(table.Bucket);
+        return Reserve(new(table.Name, items * sizes.Estimate(table.Bucket), isBulky));
     }
 
-    private async ValueTask Reserve(TableDefinition table, int bytes)
+    private async ValueTask Reserve(ItemBudget.Reservation call)
     {
-        if (bytes <= ByteBudget.Negligible) return;
-        if (!await admission.Reserve(table.Name, bytes).ConfigureAwait(false)) throw ByteBudget.Rejection();
-        _reserved += bytes;
+        if (call.Bytes <= ByteBudget.Negligible) return;
+        var reserving = admission.Reserve(call);
+        _hasWaitedForMemory |= !reserving.IsCompleted;
+        if (!await reserving.ConfigureAwait(false)) throw ByteBudget.Rejection();
+        (_reserved ??= new(1)).Add(call);
+        if (!_hasWaitedForMemory) return;
+
+        // The wait is no measure of the cluster's load, so it must not lower the cost limit.
+        foreach (var ticket in _tickets) ticket.Since = admission.Now;
     }
 }

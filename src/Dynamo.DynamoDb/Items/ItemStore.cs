@@ -12,7 +12,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
 
     private readonly ItemQueue _queue = new(time);
 
-    public ItemSizes Sizes { get; } = new();
+    public ItemSizes Sizes { get; } = new(time);
 
     /// <summary>Reads an item linearizably. Returns null if it does not exist.</summary>
     public async Task<StoredItem?> Read(Key key, TimeSpan timeout) => StoredItem.From(Measured(
@@ -27,6 +27,7 @@ internal sealed class ItemStore(INodePort node, TimeProvider time)
     public Outcome Measured(Key key, Outcome read)
     {
         if (read is Found { Siblings: [{ Value: { } value }] }) Sizes.Observe(key.Bucket, value.Body.Length);
+        else if (read is NotFound) Sizes.Observe(key.Bucket, 0);
         return read;
     }
 

@@ -76,7 +76,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         var operation = ApiOperations.Find(target) ?? (grant is null ? null : ConsoleOperations.Find(target));
         var telemetry = new CallTelemetry(service, http, operation);
         var requestId = $"{_requestIdPrefix}{Interlocked.Increment(ref _requests):X16}";
-        using var bodies = new CallBodies(http, service.Admission, MaxBodyBytes);
+        using var bodies = new CallBodies(http, service.Admission, service.Time, MaxBodyBytes);
         using var response = new ResponseBody();
         var origin = new CallOrigin(http, requestId);
         byte[] body = [];
@@ -132,7 +132,7 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
         http.Response.Headers["x-amzn-RequestId"] = requestId;
         http.Response.Headers["x-amz-crc32"] = $"{Crc32.HashToUInt32(bytes.Span)}";
         telemetry.End(requestId, request?.OnlyTable ?? "", error);
-        await bodies.Send(bytes).ConfigureAwait(false);
+        await bodies.Send(bytes, isToRegion: operation?.IsBetweenRegions() == true).ConfigureAwait(false);
     }
 
     // Load is shed before the body is read.

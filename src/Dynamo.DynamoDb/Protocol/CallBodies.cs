@@ -4,11 +4,15 @@ using Microsoft.AspNetCore.Http;
 namespace Dynamo.DynamoDb;
 
 /// <summary>Receives and sends the bodies of one call, and counts them in the node's memory budgets.</summary>
-internal sealed class CallBodies(HttpContext http, TableAdmission admission, int maxRequestBytes) : IDisposable
+internal sealed class CallBodies(HttpContext http, TableAdmission admission, TimeProvider time, int maxRequestBytes)
+    : IDisposable
 {
     // The server copies what it is given before it sends it.
     private const int SliceBytes = 256 << 10;
 
+    private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(15);
+
+    private readonly Lock _lock = new();
     private int _requestBytes, _responseBytes;
     private bool _isThrottled;
 
@@ -28,18 +32,39 @@ internal sealed class CallBodies(HttpContext http, TableAdmission admission, int
         }
     }
 
-    public async ValueTask Send(ReadOnlyMemory<byte> body)
+    /// <summary>Sends the response. One to another region is not counted, as its link may be slow for long.</summary>
+    public async ValueTask Send(ReadOnlyMemory<byte> body, bool isToRegion)
     {
-        if (body.Length > ByteBudget.Negligible) admission.ItemBytes.Charge(_responseBytes = body.Length);
-        for (; body.Length > SliceBytes; body = body[SliceBytes..])
-            await http.Response.BodyWriter.WriteAsync(body[..SliceBytes]).ConfigureAwait(false);
-        await http.Response.BodyWriter.WriteAsync(body).ConfigureAwait(false);
+        if (body.Length > ByteBudget.Negligible && !isToRegion)
+            admission.ItemBytes.OnSending(_responseBytes = body.Length);
+        do
+        {
+            var slice = body[..Math.Min(body.Length, SliceBytes)];
+            var writing = http.Response.BodyWriter.WriteAsync(slice);
+            using var watchdog = writing.IsCompleted || _responseBytes == 0
+                ? null
+                : time.CreateTimer(OnStalled, null, MaxStall, MaxStall);
+            await writing.ConfigureAwait(false);
+            body = body[slice.Length..];
+        }
+        while (!body.IsEmpty);
     }
 
     public void Dispose()
     {
         admission.BodyBytes.Release(_requestBytes);
-        admission.ItemBytes.Release(_responseBytes);
+        if (_responseBytes == 0) return;
+        admission.ItemBytes.OnSent(_responseBytes);
+        lock (_lock) _responseBytes = 0;
+    }
+
+    // A timer can fire after its disposal, when the connection already serves another request.
+    private void OnStalled(object? state)
+    {
+        lock (_lock)
+        {
+            if (_responseBytes > 0 && admission.ItemBytes.IsCongested) http.Abort();
+        }
     }
 
     private bool TryGrowTo(int size)

@@ -48,7 +48,7 @@ internal sealed class PageRequest
         if (start is not null) target.CheckStartingKey(start);
         Keys = expressions.KeyCondition?.Resolve(target.PartitionKeys, target.SortKeys);
         _call.Usage?.OnPage(target.Table, target.Index, Keys);
-        await _call.Admission.Enter(target.Table, CallCost.Page).ConfigureAwait(false);
+        await _call.Admission.Enter(target.Table, CallCost.Page, Limit).ConfigureAwait(false);
         return new PageReader(_call, this, target, selection, expressions, start);
     }
 }

@@ -17,6 +17,9 @@ internal sealed class ApiException(string code, string message, int status = 400
     /// <summary>Writes further members of the error object, such as <c>Item</c> or <c>CancellationReasons</c>.</summary>
     public Action<Utf8JsonWriter>? WriteDetails { get; init; }
 
+    /// <summary>Whether the call ran out of time, and had no effect.</summary>
+    public bool IsCleanTimeout { get; private set; }
+
     public static ApiException Validation(string message) => new("ValidationException", message);
 
     /// <summary>Returns a validation error with DynamoDB's prefix for invalid parameter values.</summary>
@@ -59,8 +62,7 @@ internal sealed class ApiException(string code, string message, int status = 400
         NotReady => Unavailable(outcome.Message),
         Core.Unavailable failure =>
             QuorumFailure("Too few of the nodes that store the data are available.", failure.MayTakeEffect),
-        TimedOut failure =>
-            QuorumFailure("The nodes that store the data did not respond in time.", failure.MayTakeEffect),
+        TimedOut failure => TimeoutFailure(failure.MayTakeEffect),
         TooLarge or BadRequest => Validation(outcome.Message),
         _ => Internal($"Unexpected outcome {outcome.GetType().Name}: {outcome.Message}"),
     };
@@ -77,6 +79,13 @@ internal sealed class ApiException(string code, string message, int status = 400
         {
             return null;
         }
+    }
+
+    private static ApiException TimeoutFailure(bool mayTakeEffect)
+    {
+        var error = QuorumFailure("The nodes that store the data did not respond in time.", mayTakeEffect);
+        error.IsCleanTimeout = !mayTakeEffect;
+        return error;
     }
 
     // The outcomes' own messages name Riak's quorum parameters, which this API does not have.
