@@ -45,7 +45,9 @@ internal sealed partial class HttpCalls(
     }
 
     /// <summary>Sends a request to the nodes in turn until it leaves no item unprocessed. Returns the body.</summary>
-    public async Task<byte[]> Insist(Func<Uri, HttpRequestMessage> request)
+    /// <param name="request">Creates the request for a node.</param>
+    /// <param name="done">Part of the error that shows that a failed attempt has taken effect, or null.</param>
+    public async Task<byte[]> Insist(Func<Uri, HttpRequestMessage> request, string? done = null)
     {
         byte[] body = [];
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(PollEvery, cancel))
@@ -53,7 +55,8 @@ internal sealed partial class HttpCalls(
             var error = await Send(
                 request(nodes[Interlocked.Increment(ref _calls) % nodes.Length]),
                 response => !(body = response).AsSpan().StartsWith("{\"UnprocessedItems\":{\""u8));
-            if (error is null) return body;
+            if (error is null || (done is not null && error.Contains(done, StringComparison.Ordinal))) return body;
+            if (done is not null) await Console.Error.WriteLineAsync($"Retrying after: {error}");
             if (Stopwatch.GetElapsedTime(began) > RetryFor) throw new BenchException($"A request failed: {error}");
         }
     }

@@ -104,7 +104,7 @@ internal static class RegionLoadScenarios
     {
         var table = new TableWorkload(hasStream: false) { Name = $"global-{number}" };
         await table.Create(source);
-        await source.Insist(node => table.AddReplica(node, "west"));
+        await source.Insist(node => table.AddReplica(node, "west"), done: "already exists");
         await target.UntilActive(table.Name);
         return table;
     }

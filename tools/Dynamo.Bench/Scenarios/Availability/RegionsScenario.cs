@@ -58,7 +58,7 @@ internal sealed class RegionsScenario(
     private async IAsyncEnumerable<Sample> Run(Action<bool> cut)
     {
         await _global.Create(http);
-        await http.Insist(node => _global.AddReplica(node, "west"));
+        await http.Insist(node => _global.AddReplica(node, "west"), done: "already exists");
         await _global.Fill(http, Items);
         await _regional.Create(http, Items);
         await Probe();
