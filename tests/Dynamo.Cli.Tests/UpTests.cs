@@ -140,7 +140,11 @@ public sealed class UpTests : IDisposable
         await using var up = new RunningUp(options);
 
         Assert.Equal(1, await up.WaitForExit());
-        Assert.Contains("node2: This folder is another cluster's.\nnode2 exited with code 6.\n", up.Error);
+
+        // The lines of node1 can come between these.
+        Assert.Equal(
+            ["node2: This folder is another cluster's.", "node2 exited with code 6."],
+            up.Error.Split('\n').Where(static line => line.StartsWith("node2", StringComparison.Ordinal)));
         Assert.DoesNotContain("ready:", up.Text);
         Assert.Null(Ports.InUse([options.HttpPort(0)]));
     }

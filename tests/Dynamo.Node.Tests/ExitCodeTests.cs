@@ -16,7 +16,10 @@ public sealed class ExitCodeTests(ITestOutputHelper output)
         var documented = Regex.Matches(Guide(), @"^\| (\d) \| ([^|]+) \|", RegexOptions.Multiline)
             .ToDictionary(static row => row.Groups[2].Value, static row => int.Parse(row.Groups[1].Value));
         Assert.Equal(
-            ["Clean shutdown", "Failure", "Invalid configuration", "Port in use", "Unusable data directory"],
+            [
+                "Clean shutdown", "Failure", "Fatal fault", "Invalid configuration", "Port in use",
+                "Unusable data directory",
+            ],
             documented.Keys.Order());
 
         await using var nodes = new NodeProcesses(output, 1);

@@ -73,7 +73,7 @@ public class TableTaskTests(ITestOutputHelper output)
             Assert.Equal(level == BulkWriteRequest.Level, votes > 0);
             Assert.Equal(await t.Values(Source.Scan()), await t.Values(Target.Scan()));
 
-            var (store, catalog) = (t.Service.Store, t.Service.Catalog);
+            var (store, catalog) = (new SweepStore(t.Service.Node, t.Service.Time), t.Service.Catalog);
             var (backup, restored) = ((await catalog.ListArchive())[0], await catalog.Describe(Target.TableName));
             var lost = (await store.Scan(backup.Bucket, default)).Items[30];
             await store.CompareAndSet(lost.Key, lost.Found.Context, null);
