@@ -38,13 +38,20 @@ internal sealed class NodeState(ClusterKeys keys, IStorageEngine? backup)
     public volatile Func<RingVersion, bool>? MayLeave;
 
     private volatile RestoreProgress? _restore;
-    private double _backgroundShare = 1;
+    private double _backgroundShare = 1, _transferRate = double.MaxValue;
 
     /// <summary>The share of capacity left for background work, as published by the coordinator.</summary>
     public double BackgroundShare
     {
         get => Volatile.Read(ref _backgroundShare);
         set => Volatile.Write(ref _backgroundShare, value);
+    }
+
+    /// <summary>The bytes per second that transfers may use, as published by the coordinator.</summary>
+    public double TransferRate
+    {
+        get => Volatile.Read(ref _transferRate);
+        set => Volatile.Write(ref _transferRate, value);
     }
 
     /// <summary>The backup that the node is being restored from; null for none.</summary>

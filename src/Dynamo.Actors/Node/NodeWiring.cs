@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Akka.Actor;
 using Dynamo.Core;
+using Dynamo.Platform;
 using Dynamo.Storage;
 using Dynamo.Telemetry;
 
@@ -29,6 +30,8 @@ internal sealed class NodeWiring : IMailboxes
         {
             View = () => State.View,
             BackgroundShare = () => State.BackgroundShare,
+            TransferRate = () => Math.Min(State.TransferRate, Settings.MaxTransferRate),
+            IdleCores = new IdleCores().Read,
             MonotonicTime = static () => TimeProvider.System.GetElapsedTime(0),
         };
         Watches = new WatchHost(this);

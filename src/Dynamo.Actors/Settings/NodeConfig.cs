@@ -366,6 +366,8 @@ public sealed record NodeConfig
             QueueTarget = reader.Duration("dynamo.requests.queue-target", millisecond, TimeSpan.FromMinutes(1)),
             MaxStoreBacklog = (int)reader.Number("dynamo.storage.max-backlog", 1, 65_536),
             BackgroundTarget = reader.Duration("dynamo.background.queue-target", millisecond, TimeSpan.FromMinutes(1)),
+            MinTransferRate = reader.Size("dynamo.background.min-transfer-rate", 256 << 10, 1L << 40),
+            MaxTransferRate = reader.Size("dynamo.background.max-transfer-rate", 256 << 10, 1L << 40),
             MaxValueBytes = (int)reader.Size("dynamo.requests.max-value-bytes", 1, 16 << 20),
             ListPageKeys = (int)reader.Number("dynamo.requests.list-page-keys", 1, 100_000),
             WatchLogBytes = reader.Size("dynamo.watch.log-size", 1 << 10, 1 << 30),

@@ -2,9 +2,10 @@ namespace Dynamo.Core;
 
 /// <summary>The throttle that reduces background work when it would delay client requests.</summary>
 /// <remarks>
-/// It sets the fraction of their configured rates at which anti-entropy, transfers, hint delivery and reaping run. The
-/// fraction is halved while requests queue up or the store falls behind, and rises by 0.1 per window otherwise. Under
-/// client load it is capped at a quarter, since a slowdown from one millisecond to two would not show up as queueing.
+/// It sets the fraction of their configured rates at which anti-entropy, hint delivery and reaping run. The fraction is
+/// halved while requests queue up or the store falls behind, and rises by 0.1 per window otherwise. Under client load
+/// it is capped by the idle cores, since a slowdown from one millisecond to two would not show up as queueing.
+/// The same feedback sets the byte rate of transfers. They restore redundancy, so they tolerate longer delays.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.5, where the feedback comes from lock contention, disk
 /// latencies and timeouts.
 /// </remarks>
@@ -14,7 +15,7 @@ public sealed class BackgroundPace
     /// <summary>The minimum fraction, which ensures that background work finishes.</summary>
     public const double Floor = 0.05;
 
-    /// <summary>The maximum fraction while the request rate exceeds <see cref="Asked"/>.</summary>
+    /// <summary>The maximum fraction on a busy node (see <see cref="Asked"/>) with at most one idle core.</summary>
     public const double WhileAsked = 0.25;
 
     /// <summary>The load threshold, in requests per second, above which the node counts as busy.</summary>
@@ -23,15 +24,26 @@ public sealed class BackgroundPace
     /// <summary>The minimum interval between adjustments of the fraction.</summary>
     public static readonly TimeSpan Window = TimeSpan.FromMilliseconds(250);
 
-    private const double IncreaseStep = 0.1;
+    private const double IncreaseStep = 0.1, TransferGrowth = 1.125;
+
+    // The full fraction means to other components that there are no clients to yield to.
+    private const double MaxWhileBusy = 0.9;
+
+    // The delay that slows down transfers, as a multiple of the target.
+    private const int TransferTolerance = 5;
+
     private readonly NodeSettings _settings;
     private Instant _windowStart;
-    private int _samples, _slowSamples;
+    private int _samples, _slowSamples, _verySlowSamples;
     private bool _isStoreBehind;
-    private double _share = 1;
+    private double _share = 1, _transferRate;
 
     /// <summary>Creates a throttle that starts at the full rate.</summary>
-    public BackgroundPace(NodeSettings settings) => _settings = settings;
+    public BackgroundPace(NodeSettings settings)
+    {
+        _settings = settings;
+        _transferRate = settings.MaxTransferRate;
+    }
 
     /// <summary>The fraction of its configured rate that background work may use, <see cref="Floor"/> to 1.</summary>
     public double Share => Math.Min(_share, Limit);
@@ -39,8 +51,19 @@ public sealed class BackgroundPace
     /// <summary>An upper bound on <see cref="Share"/> from load that these requests do not show.</summary>
     internal double Limit { get; set; } = 1;
 
+    /// <summary>The bytes per second at which data may be copied to a node that lacks it.</summary>
+    internal double TransferRate => Math.Min(_transferRate, TransferLimit);
+
+    /// <summary>An upper bound on <see cref="TransferRate"/>, like <see cref="Limit"/>.</summary>
+    internal double TransferLimit { get; set; } = double.MaxValue;
+
+    /// <inheritdoc cref="NodeMachines.IdleCores"/>
+    internal Func<double> IdleCores { get; set; } = static () => 0;
+
     /// <summary>The time at which to call <see cref="OnTime"/> if no request arrives.</summary>
-    public Instant Deadline => _share < 1 ? _windowStart + (Window * 2) : Instant.Never;
+    public Instant Deadline => IsReduced ? _windowStart + (Window * 2) : Instant.Never;
+
+    private bool IsReduced => _share < 1 || _transferRate < _settings.MaxTransferRate;
 
     /// <summary>Records the queueing delay of a client request.</summary>
     /// <param name="lag">The delay; see <see cref="AdmissionControl.OnLag"/>.</param>
@@ -50,6 +73,7 @@ public sealed class BackgroundPace
     {
         _samples++;
         if (lag > _settings.BackgroundTarget) _slowSamples++;
+        if (lag > _settings.BackgroundTarget * TransferTolerance) _verySlowSamples++;
         _isStoreBehind |= backlog > _settings.MaxStoreBacklog / 8;
         if (now - _windowStart >= Window) EndWindow(now);
     }
@@ -57,18 +81,22 @@ public sealed class BackgroundPace
     /// <summary>Raises the fraction for each window that has passed without requests.</summary>
     public void OnTime(Instant now)
     {
-        while (_share < 1 && now - _windowStart >= Window * 2) EndWindow(_windowStart + Window);
+        while (IsReduced && now - _windowStart >= Window * 2) EndWindow(_windowStart + Window);
     }
 
     private void EndWindow(Instant now)
     {
         var isBusy = _samples > Asked * Math.Max((now - _windowStart).TotalSeconds, Window.TotalSeconds);
-        var ceiling = isBusy ? WhileAsked : 1;
-        // Back off if more than 2% of requests were delayed, since latency targets are set at higher percentiles.
-        _share = _isStoreBehind || _slowSamples * 50 > _samples
+        var ceiling = isBusy ? Math.Clamp(IdleCores() * WhileAsked, WhileAsked, MaxWhileBusy) : 1;
+        _share = IsCongested(_slowSamples)
             ? Math.Clamp(_share / 2, Floor, ceiling) : Math.Min(ceiling, _share + IncreaseStep);
+        var rate = _transferRate * (IsCongested(_verySlowSamples) ? 0.5 : isBusy ? TransferGrowth : 2);
+        _transferRate = Math.Min(Math.Max(rate, _settings.MinTransferRate), _settings.MaxTransferRate);
         _windowStart = now;
-        _samples = _slowSamples = 0;
+        _samples = _slowSamples = _verySlowSamples = 0;
         _isStoreBehind = false;
     }
+
+    // More than 2% of delayed requests are too many, since latency targets are set at higher percentiles.
+    private bool IsCongested(int delayed) => _isStoreBehind || delayed * 50 > _samples;
 }

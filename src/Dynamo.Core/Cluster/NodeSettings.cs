@@ -38,6 +38,12 @@ public sealed record NodeSettings
     /// <summary>The queueing delay above which background work slows down, 1 ms..1 min; 20 ms by default.</summary>
     public TimeSpan BackgroundTarget { get; init; } = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The bytes per second that transfers get under any load; 4 MiB by default.</summary>
+    internal long MinTransferRate { get; init; } = 4 << 20;
+
+    /// <summary>The maximum bytes per second of transfers, which overrides the minimum; 256 MiB by default.</summary>
+    internal long MaxTransferRate { get; init; } = 256 << 20;
+
     /// <summary>The largest value, 0..16 MiB; 1 MiB by default.</summary>
     public int MaxValueBytes { get; init; } = 1 << 20;
 
@@ -65,8 +71,8 @@ public sealed record NodeSettings
 
     /// <summary>The maximum number of hints sent to one owner per second, 1..1,000,000; 2,000 by default.</summary>
     /// <remarks>
-    /// Hints are sent in batches of up to 8, or fewer while acknowledgements are slow. The rate drops to a quarter
-    /// while this node serves clients (<see cref="BackgroundPace.WhileAsked"/>).
+    /// Hints are sent in batches of up to 8, or fewer while acknowledgements are slow. The rate is lower
+    /// while this node serves clients (<see cref="BackgroundPace"/>).
     /// </remarks>
     public int HandoffPerSecond { get; init; } = 2_000;
 
@@ -83,7 +89,7 @@ public sealed record NodeSettings
     /// <summary>The maximum keys an exchange repairs at once (up to about 4 MiB), 1..10,000; 32 by default.</summary>
     public int SyncWindow { get; init; } = 32;
 
-    /// <summary>Keys repaired per second (a quarter while serving clients), 1..1,000,000; 2,000 by default.</summary>
+    /// <summary>Keys repaired per second (fewer while serving clients), 1..1,000,000; 2,000 by default.</summary>
     public int SyncKeysPerSecond { get; init; } = 2_000;
 
     /// <summary>Bytes per second sent to a linked cluster, 1,000 or more, or 0 (the default) for no limit.</summary>
@@ -99,7 +105,7 @@ public sealed record NodeSettings
     /// <remarks>The delay saves work, and is not needed for safety.</remarks>
     public TimeSpan ReapAfter { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Keys reaped at a time (a quarter while serving clients), 1..10,000; 10,000 by default.</summary>
+    /// <summary>Keys reaped at a time (fewer while serving clients), 1..10,000; 10,000 by default.</summary>
     public int ReapBatch { get; init; } = 10_000;
 
     /// <summary>The minimum interval between advances of a node's fence, 10 ms..1 min; 1 s by default.</summary>

@@ -32,6 +32,12 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <inheritdoc cref="ConsensusNode.BackgroundShare"/>
     public Func<double> BackgroundShare { init => _node.BackgroundShare = value; }
 
+    /// <inheritdoc cref="NodeMachines.TransferRate"/>
+    public Func<double> TransferRate { init => _node.TransferRate = value; }
+
+    /// <inheritdoc cref="NodeMachines.IdleCores"/>
+    public Func<double> IdleCores { init => _node.IdleCores = value; }
+
     /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
     public Func<TimeSpan> MonotonicTime { init => _node.MonotonicTime = value; }
 
@@ -237,6 +243,8 @@ internal sealed class ConsensusMachine : INodeMachine
             Quarantine = old.Quarantine,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,
+            TransferRate = old.TransferRate,
+            IdleCores = old.IdleCores,
             MonotonicTime = old.MonotonicTime,
             Now = old.Now,
             Effects = old.Effects,

@@ -49,6 +49,12 @@ internal sealed class ConsensusNode
     /// <summary>The source of the node's <see cref="BackgroundPace.Share"/>.</summary>
     public Func<double> BackgroundShare { get; set; } = static () => 1;
 
+    /// <inheritdoc cref="NodeMachines.TransferRate"/>
+    public Func<double> TransferRate { get; set; } = static () => double.MaxValue;
+
+    /// <inheritdoc cref="NodeMachines.IdleCores"/>
+    public Func<double> IdleCores { get; set; } = static () => 0;
+
     /// <inheritdoc cref="NodeMachines.MonotonicTime"/>
     public Func<TimeSpan> MonotonicTime { get; set; } = static () => TimeSpan.Zero;
 

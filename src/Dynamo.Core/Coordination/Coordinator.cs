@@ -150,6 +150,7 @@ public sealed class Coordinator : INodeMachine
                 break;
             case VoterLoad load:
                 Background.Limit = load.BackgroundShare;
+                Background.TransferLimit = load.TransferRate;
                 break;
             case DiskNotice disk:
                 LowDisks.OnNotice(from, disk, now);

@@ -39,6 +39,16 @@ public abstract record Observation
     /// <summary>The number of consensus groups in which this node is waiting for, or taking part in, a change.</summary>
     internal sealed record GroupsUnsettled(int Count) : Observation;
 
+    /// <summary>The progress of a transfer to this node.</summary>
+    /// <param name="Kind">The kind of data.</param>
+    /// <param name="Bytes">The bytes received since the previous report.</param>
+    /// <param name="PartsLeft">The unfinished parts, which are of about equal size. Zero ends the transfer.</param>
+    internal sealed record TransferProgress(TransferKind Kind, long Bytes, long PartsLeft) : Observation
+    {
+        /// <summary>The bytes received so far for the unfinished parts, if several are in flight.</summary>
+        public long OpenBytes { get; init; }
+    }
+
     /// <summary>The voter has broken a rule of the protocol, and has stopped voting on the keys concerned.</summary>
     internal sealed record InvariantViolated(string Invariant, string Quarantined) : Observation;
 

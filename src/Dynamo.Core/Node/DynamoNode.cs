@@ -48,6 +48,7 @@ public sealed partial class DynamoNode
         _machines = new NodeMachines(self, founding, store, settings, new Prng(entropy).Next)
         {
             View = () => _viewManager!.View, BackgroundShare = () => BackgroundShare,
+            TransferRate = () => _requestCoordinator!.Background.TransferRate,
             MonotonicTime = () => MonotonicTime(),
         };
         _router = new MailboxRouter(this);

@@ -22,6 +22,12 @@ internal sealed class NodeMachines(
     /// <summary>The source of the fraction of its full rate at which background work may run.</summary>
     public required Func<double> BackgroundShare { private get; init; }
 
+    /// <summary>The source of the node's <see cref="BackgroundPace.TransferRate"/>.</summary>
+    public required Func<double> TransferRate { private get; init; }
+
+    /// <summary>The source of the number of CPU cores that have recently been idle, or of 0 if it is unknown.</summary>
+    public Func<double> IdleCores { private get; init; } = static () => 0;
+
     /// <summary>The raw monotonic counter, which unlike the node's time is never stepped or slewed.</summary>
     /// <remarks>Only differences have a meaning. If it stands still, no version ever ages.</remarks>
     public required Func<TimeSpan> MonotonicTime { private get; init; }
@@ -38,6 +44,7 @@ internal sealed class NodeMachines(
     public Coordinator CreateCoordinator(ContextCodec contexts) => new(self, settings, contexts, entropy())
     {
         Backlog = () => store.Backlog,
+        Background = { IdleCores = IdleCores },
         LowDisks = new LowDisks(self, store as IDiskReserve),
         LoadRemoteCodec = link => RemoteContextKeys.Load(store, link),
     };
@@ -59,6 +66,8 @@ internal sealed class NodeMachines(
     {
         LatestView = View,
         BackgroundShare = BackgroundShare,
+        TransferRate = TransferRate,
+        IdleCores = IdleCores,
         MonotonicTime = MonotonicTime,
         Quarantine = _quarantine,
     };

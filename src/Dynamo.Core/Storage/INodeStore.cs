@@ -218,7 +218,10 @@ public abstract record StoreChange
     public sealed record PutRecord(PartitionId Partition, Key Key, StoredRecord Stored) : StoreChange
     {
         /// <summary>Whether no read is expected soon, so that the record should not displace cached ones.</summary>
-        internal bool SkipsCache { get; init; }
+        internal bool SkipsCache { get => field || IsBulk; init; }
+
+        /// <summary>Whether the write has many adjacent keys in order, so that a log would save no work.</summary>
+        internal bool IsBulk { get; init; }
     }
 
     /// <summary>Removes a record; nothing happens when there is none.</summary>

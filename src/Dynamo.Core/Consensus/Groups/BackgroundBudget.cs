@@ -21,10 +21,19 @@ internal sealed class BackgroundBudget : ConsensusTask
     private readonly BackgroundPace _pace;
     private ConsensusTask? _running;
     private Instant _pausedUntil, _comparisonsPausedUntil;
-    private double _reportedShare;
+    private VoterLoad? _reported;
 
     public BackgroundBudget(ConsensusNode node)
-        : base(node) => _pace = new BackgroundPace(node.Settings);
+        : base(node)
+    {
+        _pace = new BackgroundPace(node.Settings) { IdleCores = () => node.IdleCores() };
+        Transfers = new TransferThrottle(() => node.TransferRate());
+    }
+
+    public TransferThrottle Transfers { get; }
+
+    private bool IsPaceReported =>
+        _reported?.BackgroundShare == _pace.Share && _reported.TransferRate == _pace.TransferRate;
 
     private Instant NextTurn => _waiting.Count > 0 ? _pausedUntil
         : _waitingComparisons.Count > 0 ? Later(_pausedUntil, _comparisonsPausedUntil)
@@ -43,7 +52,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     public void OnVote(TimeSpan delay)
     {
         _pace.OnLag(delay, Node.Store.Backlog, Node.Now);
-        if (_pace.Share != _reportedShare) Review();
+        if (!IsPaceReported) Review();
     }
 
     /// <summary>Returns whether a task may work on a page now. If not, its timer fires once it may.</summary>
@@ -94,7 +103,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>Reports a change of the share to the node's other background work, and sets the timer.</summary>
     public void Review()
     {
-        if (_pace.Share != _reportedShare) Node.Send(Node.Self, new VoterLoad(_reportedShare = _pace.Share));
+        if (!IsPaceReported) Node.Send(Node.Self, _reported = new VoterLoad(_pace.Share, _pace.TransferRate));
         WakeAt(Instant.Min(_pace.Deadline, Later(NextTurn, Node.Now)));
     }
 

@@ -100,8 +100,8 @@ internal sealed record BallotRequest(RequestId Id, Key Key, Ballot Chosen) : Mes
     public const int Level = 8;
 }
 
-/// <summary>A voter's notice to its own node of the <see cref="BackgroundPace.Share"/> that its votes allow.</summary>
-internal sealed record VoterLoad(double BackgroundShare) : Message;
+/// <summary>A voter's notice to its own node of the <see cref="BackgroundPace"/> that its votes allow.</summary>
+internal sealed record VoterLoad(double BackgroundShare, double TransferRate = double.MaxValue) : Message;
 
 /// <summary>Phase 2 for a key.</summary>
 internal sealed record PaxosAccept(RequestId Id, Key Key, Ballot Ballot, Record Record) : Message;

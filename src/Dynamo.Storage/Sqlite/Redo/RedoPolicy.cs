@@ -61,9 +61,9 @@ internal static class RedoPolicy
     }
 
     // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are
-    // adjacent. Recovery could not decode a key above the maximum length.
+    // adjacent. Recovery could not decode a key above the maximum length. Bulk rows already share their pages.
     private static bool CanLog(StoreChange change) =>
-        change is StoreChange.PutRecord { Key: { IsData: false, Name.Length: <= Key.MaxNameBytes } } put
+        change is StoreChange.PutRecord { IsBulk: false, Key: { IsData: false, Name.Length: <= Key.MaxNameBytes } } put
         && put.Stored.Record.BodyBytes <= MaxBodyBytes;
 
     private static long SavedBytesOf(Record record)
