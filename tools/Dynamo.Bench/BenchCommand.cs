@@ -6,6 +6,7 @@ using System.Runtime.InteropServices;
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Scenarios;
 using Dynamo.Bench.Scenarios.Availability;
+using Dynamo.Bench.Scenarios.Large;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
@@ -31,6 +32,7 @@ internal sealed class BenchCommand : RootCommand
         The dynamodb scenarios default to --rounds 1 --turns 3 --seconds 4 --warm-up 60; dynamodb-patterns to --keys 20000.
         The availability scenario defaults to --rounds 1 --seconds 30 --warm-up 60 --keys 50000.
         The cold scenario defaults to --rounds 1 --seconds 8 --warm-up 30 --keys 30000.
+        The large scenarios default to --rounds 1 --seconds 60 --warm-up 30 --keys 600000.
         The encryption scenario defaults to --rounds 1 --turns 8 --seconds 4 --warm-up 30.
 
         Examples:
@@ -42,6 +44,7 @@ internal sealed class BenchCommand : RootCommand
           ./build.sh bench --only peers --rounds 3 --turns 1 --seconds 8 --chart peers.svg
           ./build.sh bench --only availability --targets table,etcd --events none,freeze
           ./build.sh bench --only dynamodb-patterns --patterns get,put --beside OLD/Dynamo.Node.dll
+          ./build.sh bench --only large-table --keys 10000000 --value-bytes 20 --steps restart,rebuild
           sudo ./build.sh bench --only links                      client-driven versus server-driven, with network latency
 
         Exit codes: 0 done, 1 a request failed or a process crashed, 2 usage error, 3 cannot run on this machine. A
@@ -131,6 +134,21 @@ internal sealed class BenchCommand : RootCommand
     private readonly ListOption _targets =
         new("--targets", "targets for availability and cold", AvailabilityScenario.Targets);
     private readonly ListOption _patterns = new("--patterns", "rows for dynamodb-patterns", PatternsScenario.Names);
+    private readonly ListOption _steps = new("--steps", "steps for the large scenarios", LargeOptions.AllSteps);
+
+    private readonly Option<int> _valueBytes = new("--value-bytes")
+    {
+        Description = "Size of an item's payload in the large scenarios: 1 to 100000.",
+        DefaultValueFactory = static _ => 1000,
+        HelpName = "N",
+    };
+
+    private readonly Option<int> _partitions = new("--partitions")
+    {
+        Description = "Number of partitions in large-table and large-bucket.",
+        DefaultValueFactory = static _ => 256,
+        HelpName = "N",
+    };
 
     private readonly Option<int?> _keys = new("--keys")
     {
@@ -149,6 +167,7 @@ internal sealed class BenchCommand : RootCommand
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
             _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _patterns, _keys, _node, _load, _tool,
+            _steps, _valueBytes, _partitions,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -231,6 +250,8 @@ internal sealed class BenchCommand : RootCommand
         var chart = parse.GetValue(_chart);
         error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
         error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _patterns.Check(parse);
+        var large = new LargeOptions(_steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions));
+        error ??= _steps.Check(parse) ?? large.Validate();
         if (error is not null) return UsageError(error);
 
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(invoked);
@@ -250,6 +271,7 @@ internal sealed class BenchCommand : RootCommand
             Turns = turns,
             OtherBuilds = otherBuilds,
             Peers = peers,
+            Large = large,
             Events = _events.Selected(parse),
             Targets = _targets.Selected(parse),
             Patterns = _patterns.Selected(parse),

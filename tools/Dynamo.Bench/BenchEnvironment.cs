@@ -1,4 +1,5 @@
 using Dynamo.Bench.Scenarios;
+using Dynamo.Bench.Scenarios.Large;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench;
@@ -49,6 +50,9 @@ internal sealed record BenchEnvironment
 
     /// <summary>The stores, rows and key count of the peers scenarios.</summary>
     public PeersOptions Peers { get; init; } = new();
+
+    /// <summary>The steps and the data of the large scenarios.</summary>
+    public LargeOptions Large { get; init; } = new(LargeOptions.AllSteps);
 
     /// <summary>The events of the availability scenario, in order.</summary>
     public IReadOnlyList<string> Events { get; init; } = [];

@@ -7,16 +7,20 @@ namespace Dynamo.Bench.Processes;
 /// <summary>A TCP proxy on loopback that delays the bytes of each direction, and can be cut.</summary>
 internal sealed class DelayProxy : IDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly TimeSpan _delay;
 
-    public DelayProxy(TimeSpan oneWay)
+    public DelayProxy(TimeSpan oneWay, int port = 0)
     {
+        _listener = new TcpListener(IPAddress.Loopback, port);
         _delay = oneWay;
         _listener.Start();
     }
 
     public string Url => $"http://{_listener.LocalEndpoint}";
+
+    /// <summary>The loopback address to which connections are forwarded.</summary>
+    public IPAddress Target { get; init; } = IPAddress.Loopback;
 
     /// <summary>Whether every connection is closed instead of carrying data.</summary>
     public bool IsCut { get; set; }
@@ -33,7 +37,7 @@ internal sealed class DelayProxy : IDisposable
     {
         using TcpClient client = accepted, server = new();
         client.NoDelay = server.NoDelay = true;
-        await server.ConnectAsync(IPAddress.Loopback, port);
+        await server.ConnectAsync(Target, port);
         await Task.WhenAny(Pump(client.GetStream(), server.GetStream()), Pump(server.GetStream(), client.GetStream()));
     }
 

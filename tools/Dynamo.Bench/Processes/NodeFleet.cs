@@ -30,6 +30,9 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>The storage engine of the nodes that are started from now on.</summary>
     public string Engine { get; set; }
 
+    /// <summary>Additional settings of the nodes that are started from now on.</summary>
+    public IReadOnlyList<string> LaterSettings { get; set; } = [];
+
     /// <summary>The Akka.Remote addresses of the initial members, comma-separated.</summary>
     public string Contacts => string.Join(',', Enumerable.Range(0, _initialMembers).Select(RemoteOf));
 
@@ -78,6 +81,12 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
     /// <summary>Returns a node's DynamoDB endpoint.</summary>
     public string DynamoDbUrlOf(int node) => _bed.DynamoDbUrl(node);
 
+    /// <summary>Returns a node's Akka.Remote port.</summary>
+    public int RemotePortOf(int node) => _bed.RemotePort(node);
+
+    /// <summary>Returns a node's data directory.</summary>
+    public string FolderOf(int node) => Path.Combine(_folder, Testbed.NameOf(node));
+
     /// <summary>Returns a running node's process.</summary>
     public ChildProcess ProcessOf(int node) => _processes[node]!;
 
@@ -89,8 +98,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         [
             $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
-            $"dynamo.storage.folder={Path.Combine(_folder, Testbed.NameOf(node))}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
-            $"dynamo.cluster.name={_name}", .. _place.NodeSettings,
+            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
+            $"dynamo.cluster.name={_name}", .. _place.NodeSettings, .. LaterSettings,
         ];
         if (_place.ServesDynamoDb) settings.AddRange(_bed.DynamoDbSettings(node));
         if (node >= _initialMembers) settings.Add($"dynamo.node.address=\"{RemoteOf(node)}\"");

@@ -1,6 +1,7 @@
 using Dynamo.Bench.Figures;
 using Dynamo.Bench.Processes;
 using Dynamo.Bench.Scenarios.Availability;
+using Dynamo.Bench.Scenarios.Large;
 using Dynamo.Bench.Scenarios.Peers;
 
 namespace Dynamo.Bench.Scenarios;
@@ -151,6 +152,7 @@ internal sealed record Scenario(
             Schedule = ColdScenario.Schedule,
         },
         ResizeScenario.Scenario,
+        .. LargeScenario.All,
         CapacityScenario.Scenario,
         .. PressureScenarios.All,
         new(
@@ -261,6 +263,7 @@ internal sealed record Scenario(
         QueueScenario.Comparison,
         .. IndexKindsScenario.Comparisons,
         .. ColdScenario.Comparisons,
+        .. LargeScenario.Comparisons,
         CapacityScenario.Comparison,
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
@@ -276,6 +279,7 @@ internal sealed record Scenario(
         .. AvailabilityScenario.Limits,
         .. ColdScenario.Limits,
         .. ResizeScenario.Limits,
+        .. LargeScenario.Limits,
         PatternsScenario.Limit,
         .. StreamsScenario.Limits,
         .. RegionsScenario.Limits,

@@ -1,0 +1,68 @@
+using System.Runtime.CompilerServices;
+using Dynamo.Bench.Figures;
+using Dynamo.Bench.Loads;
+using Dynamo.Bench.Processes;
+using Dynamo.Core;
+
+namespace Dynamo.Bench.Scenarios.Large;
+
+/// <summary>Measures how long nodes with many items take to restart, catch up, rebuild, join and restore.</summary>
+internal static class LargeScenario
+{
+    /// <summary>The names of figures.</summary>
+    public const string Rate = "items_per_second", OfLoading = "share_of_loading_time", StartP999 = "start_p999_ms";
+
+    private const string Table = "large-table", Bucket = "large-bucket";
+    private const int DefaultItems = 600_000;
+
+    public static IEnumerable<Scenario> All =>
+    [
+        Of(Table, LargeData.Table, "restart, rebuild, join, backup and restore of nodes with a large table"),
+        Of(Bucket, LargeData.Bucket, "the same with an ordinary bucket"),
+        Of("large-partition", LargeData.Partition, "the same with all keys of the bucket in one partition"),
+    ];
+
+    public static IEnumerable<Comparison> Comparisons =>
+        ((string[])[$"{Table} join", $"{Table} join-far", $"{Bucket} rebuild", $"{Bucket} join", $"{Bucket} join-far"])
+        .Select(static step => new Comparison(step, $"{Table} rebuild", Rate, Goal.AtLeast(0.5)));
+
+    public static IEnumerable<Limit> Limits =>
+    [
+        new($"{Table} missed", OfLoading, 0.5),
+        new($"{Table} rebuild", OfLoading, 0.25),
+        new($"{Table} rebuild", EventRecord.P999, 300),
+        new($"{Table} rebuild", StartP999, 1_000),
+        new($"{Table} delete", OfLoading, 0.2),
+    ];
+
+    private static Scenario Of(string name, LargeData data, string description) =>
+        new(name, false, description, (env, cancel) => Round(env, data, cancel)
+            .Select(sample => sample with { Name = $"{name} {sample.Name}" }))
+        {
+            SkipReason = () => OperatingSystem.IsLinux() ? null : $"{name} requires Linux.",
+            Schedule = new(Rounds: 1, Turns: 1, Seconds: 60, WarmUp: 30),
+        };
+
+    private static async IAsyncEnumerable<Sample> Round(
+        BenchEnvironment env, LargeData data, [EnumeratorCancellation] CancellationToken cancel)
+    {
+        var options = data == LargeData.Partition ? env.Large with { Partitions = PartitionId.MinCount } : env.Large;
+        env = env with
+        {
+            Large = options,
+            ServesDynamoDb = data == LargeData.Table,
+            NodeSettings = [.. env.NodeSettings, $"dynamo.cluster.partitions={options.Partitions}"],
+        };
+        await using var fleet = await NodeFleet.Start(env, LargeCluster.Copies, "sqlite", cancel, more: 2);
+        using var cluster = new LargeCluster(env, fleet, data, cancel);
+        using var steps = new LargeSteps(env, fleet, cluster, cancel);
+        yield return await cluster.LoadSample();
+        yield return await cluster.Fill(env.Peers.Keys ?? DefaultItems);
+        foreach (var step in LargeOptions.AllSteps.Intersect(options.Steps))
+        {
+            if (await steps.Run(step) is not { } sample) continue;
+            yield return sample with { Name = step };
+            if (step is not ("verify" or "delete")) await cluster.CheckReads(cluster.Members[^1]);
+        }
+    }
+}
