@@ -15,6 +15,9 @@ internal sealed class ReplicaActor : MachineActor
     private readonly OffloadedSteps _steps;
     private volatile bool _isServingRequest;
 
+    // It stays set after a step that throws, whose changes may be in the Merkle trees but not in the store.
+    private bool _isInStep;
+
     public ReplicaActor(NodeWiring wiring, PartitionId partition)
         : this(wiring, wiring.Machines.CreateReplica(partition))
     {
@@ -24,7 +27,7 @@ internal sealed class ReplicaActor : MachineActor
         : base(wiring, replica, sharesBuffers: true)
     {
         _replica = replica;
-        _steps = new OffloadedSteps(Step, fault => Post(new StepFailed(fault)));
+        _steps = new OffloadedSteps(RunStep, fault => Post(new StepFailed(fault)));
     }
 
     protected override void OnReceive(object message)
@@ -56,7 +59,16 @@ internal sealed class ReplicaActor : MachineActor
         if (_replica.TakeUnreportedChanges() is { } changed) Wiring.Watches.Report(changed);
         var failuresSoFar = Wiring.Store.FailedTransactions;
         if (_replica.Seal() is { } seal) Wiring.Store.Enqueue([seal], static _ => { }, failuresSoFar);
+        if (!_isInStep && _replica.Save(Wiring.Clock.Now) is { } saved)
+            Wiring.Store.Enqueue([saved], static _ => { }, failuresSoFar);
         base.PostStop();
+    }
+
+    private void RunStep(object input)
+    {
+        _isInStep = true;
+        Step(input);
+        _isInStep = false;
     }
 
     private static bool IsInMemory(IPrefetchingStore store, object message) => message is Written

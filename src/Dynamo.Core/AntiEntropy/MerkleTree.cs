@@ -82,4 +82,22 @@ public sealed class MerkleTree
                     foreach (var leaf in row) sums[child] += leaf;
         return sums;
     }
+
+    /// <summary>The number of leaves that have keys.</summary>
+    internal int UsedLeaves => _rows.Sum(static row => row is null ? 0 : FanOut - row.AsSpan().Count(0UL));
+
+    internal void Save(WireWriter to)
+    {
+        foreach (var row in _rows)
+            foreach (var leaf in row ?? None) to.Number(leaf);
+    }
+
+    internal static MerkleTree Load(ref WireReader from, int partitions)
+    {
+        var tree = new MerkleTree(partitions);
+        for (var leaf = 0; leaf < Leaves; leaf++)
+            if (from.Number() is not 0 and var sum)
+                (tree._rows[leaf / FanOut] ??= new ulong[FanOut])[leaf % FanOut] = sum;
+        return tree;
+    }
 }

@@ -39,6 +39,9 @@ internal sealed class RefillList
         _pending.UnionWith(SyncPair.Of(view));
     }
 
+    /// <summary>Returns whether a pair has yet to be compared.</summary>
+    public bool Contains(SyncPair pair) => _ring is not null && _pending.Contains(pair);
+
     /// <summary>Records an exchange that left nothing to repair.</summary>
     public void OnCompared(SyncPair pair, bool isPeerRefilling, Instant now)
     {

@@ -10,7 +10,7 @@ namespace Dynamo.Core;
 ///    +--- failed write, corrupt row, changed n_val, or expiry -----+
 /// </code>
 /// During a build, a write at or below the scan's cursor updates the tree and any other is left to the scan, so the
-/// result is exact. Trees are not persisted, and an empty partition needs none. A normal build reads only version
+/// result is exact. A clean stop saves the trees, and an empty partition has none. A build reads only version
 /// metadata. Periodically, and after corruption is found, a throttled build reads the values too in order to verify
 /// them. A corrupt key is excluded from trees and leaf listings until it is rewritten, so an exchange repairs it.
 /// Each n_val has its own tree because it has its own set of owners. Keys that are not replicated across clusters are
@@ -19,7 +19,7 @@ namespace Dynamo.Core;
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 4.7.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReplicaTrees(
+public sealed partial class ReplicaTrees(
     PartitionId partition, INodeStore store, NodeSettings settings, Action<Key, Record, Instant> seen)
 {
     /// <summary>The maximum number of entries in a response to <see cref="LeafGet"/>.</summary>
@@ -61,6 +61,7 @@ public sealed class ReplicaTrees(
     private bool _isRebuildQueued;
     private Key? _cursor;
     private Instant _nextScan;
+    private Instant _budgetAllowsAt;
     private Instant _verifyAt = Instant.Never;
     private int _failedScans;
 
@@ -74,13 +75,18 @@ public sealed class ReplicaTrees(
         Ready,
     }
 
-    /// <summary>Whether a scan has visited every row since startup.</summary>
+    /// <summary>Whether a scan has visited every row, in this run or before a clean stop.</summary>
     public bool HasScanned { get; private set; }
 
     public bool IsBuilding => _state == State.Building;
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
-    public Instant Deadline => _state == State.Building || _listings.Count > 0 ? _nextScan : Instant.Never;
+    public Instant Deadline => _listings.Count > 0 ? _nextScan
+        : _state != State.Building ? Instant.Never
+        : _budgetAllowsAt > _nextScan ? _budgetAllowsAt : _nextScan;
+
+    /// <summary>The budget that builds share with the node's other replicas, or null for none.</summary>
+    internal ScanBudget? Budget { private get; init; }
 
     /// <summary>Applies a new cluster view, and discards the trees if stored keys now belong in another tree.</summary>
     public void OnView(ClusterView view)
@@ -120,6 +126,13 @@ public sealed class ReplicaTrees(
         _cursor = null;
         _lastBucket = null;
         _trees.Clear();
+        _treeIds.Clear();
+    }
+
+    /// <summary>Starts the trees of a replica that is about to be filled, so that it needs no scan later.</summary>
+    internal void PrepareForCopy(Instant now)
+    {
+        if (_state == State.None && _view is not null && IsEmpty()) CompleteBuild(now);
     }
 
     /// <summary>Discards the trees after suspected corruption. The next build verifies every value.</summary>
@@ -232,6 +245,11 @@ public sealed class ReplicaTrees(
 
     private void Build(Instant now, Effects effects)
     {
+        // A partition with only tables would otherwise read a page of their rows.
+        if (_cursor is null && !_isVerifying && !_view!.ConsistentTypes.IsEmpty
+            && store.ScanKeys(partition, null, null, 1) is [var (first, _)]
+            && _view.ConsistentTypeOf(first.Bucket) is not null) _cursor = _view.SkipConsistentType(first);
+
         // Corrupt rows are omitted, so that an exchange restores them from another owner.
         var page = _isVerifying ? store.Scan(partition, _cursor, ScanRows) : store.ScanOutlines(partition, _cursor, ScanRows);
         // Check them all again, in case one was a transient read error.
@@ -251,9 +269,18 @@ public sealed class ReplicaTrees(
             // Only a verifying build has a use for consistent rows: it finds damage in their values.
             _cursor = _isVerifying ? page[^1].Key : _view!.SkipConsistentType(page[^1].Key);
             if (_isVerifying) _nextScan = now + TimeSpan.FromSeconds(Math.Max(ScanPause.TotalSeconds, bytes / BytesPerSecond));
+
+            // A short page is usually the last, and a small partition should not queue behind large ones.
+            if (Budget is not null && (page.Count == ScanRows || _isVerifying))
+                _budgetAllowsAt = Budget.Charge(page.Count, bytes, now);
             return;
         }
 
+        CompleteBuild(now);
+    }
+
+    private void CompleteBuild(Instant now)
+    {
         _state = State.Ready;
         _failedScans = 0;
         // A random first delay staggers the partitions, and eventually verifies all even if the node restarts often.
@@ -332,11 +359,17 @@ public sealed class ReplicaTrees(
     private MerkleTree TreeOf(Key key)
     {
         if (ReferenceEquals(key.Bucket, _lastBucket)) return _lastTree!;
-        var properties = _view!.PropertiesOf(key.Bucket);
-        var n = properties.NVal + (properties.Replicate ? 0 : LocalOnlyOffset);
+        var n = TreeIdOf(key.Bucket);
+        if (_treeIds.Count <= MaxSavedBuckets) _treeIds[key.Bucket] = n;
         if (!_trees.TryGetValue(n, out var tree)) _trees.Add(n, tree = new MerkleTree(_view!.Ring.PartitionCount));
         (_lastBucket, _lastTree) = (key.Bucket, tree);
         return tree;
+    }
+
+    private int TreeIdOf(string bucket)
+    {
+        var properties = _view!.PropertiesOf(bucket);
+        return properties.NVal + (properties.Replicate ? 0 : LocalOnlyOffset);
     }
 
     private bool BelongsToTree(Key key, int nVal) =>

@@ -46,6 +46,15 @@ internal sealed class SyncExchange
     /// <summary>Whether to set <see cref="LeafGet.AcceptsCursor"/>.</summary>
     public bool RequestsCursors { get; init; }
 
+    /// <summary>The number of leaves to fetch above which the exchange ends in favor of a copy.</summary>
+    public int CopyAbove { get; init; } = int.MaxValue;
+
+    /// <summary>The differing leaves in which the peer has keys, if they are too many; otherwise none.</summary>
+    public ImmutableArray<int> LeavesToCopy { get; private set; } = [];
+
+    /// <summary>The leaves that differed.</summary>
+    public ImmutableArray<int> DifferingLeaves => Leaves > 0 ? _nodes : [];
+
     /// <summary>Whether the whole trees are compared, as opposed to a given list of keys.</summary>
     public bool IsComparison { get; }
 
@@ -166,12 +175,18 @@ internal sealed class SyncExchange
         IsPeerRefilling |= reply.IsUnfilled && side == _remote;
         if (_local.Hashes.IsDefault || _remote.Hashes.IsDefault) return;
         var differing = ImmutableArray.CreateBuilder<int>();
+        List<int> toFetch = [];
         for (var i = 0; i < _local.Hashes.Length; i++)
-            if (_local.Hashes[i] != _remote.Hashes[i])
-                differing.Add((_nodes[i / MerkleTree.FanOut] * MerkleTree.FanOut) + (i % MerkleTree.FanOut));
+        {
+            if (_local.Hashes[i] == _remote.Hashes[i]) continue;
+            differing.Add((_nodes[i / MerkleTree.FanOut] * MerkleTree.FanOut) + (i % MerkleTree.FanOut));
+            if (_remote.Hashes[i] != 0) toFetch.Add(differing[^1]);
+        }
+
         _nodes = differing.DrainToImmutable();
         if (_nodes.IsEmpty) End = SyncEnd.Done;
         else if (++_level < MerkleTree.Levels) RequestHashes(effects);
+        else if (toFetch.Count > CopyAbove) (End, LeavesToCopy) = (SyncEnd.NotReady, [.. toFetch]);
         else
         {
             Leaves = _nodes.Length;

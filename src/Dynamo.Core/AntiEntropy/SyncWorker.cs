@@ -13,15 +13,18 @@ public sealed class SyncWorker : INodeMachine
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ResponseTimeoutOnRepair = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
     private readonly NodeId _self;
     private readonly NodeSettings _settings;
     private readonly Func<double> _share;
     private readonly SyncSchedule _schedule;
     private readonly Restoration? _restoration;
-    private readonly SortedSet<SyncPair> _suspectPairs = [];
+    private readonly SortedDictionary<SyncPair, ImmutableArray<int>> _suspectLeaves = [];
+    private readonly SortedDictionary<SyncPair, Instant> _notReadySince = [];
     private readonly SortedDictionary<SyncPair, ImmutableArray<Key>> _knownDifferences = [];
     private readonly TransferList _transfers = new();
     private readonly RefillList _refills = new();
+    private readonly CopyQueue _copies;
     private readonly LinkWorker _link;
     private ulong _nextId;
     private ClusterView? _view;
@@ -62,11 +65,17 @@ public sealed class SyncWorker : INodeMachine
         if (backup is not null) _restoration = new Restoration(self, backup, () => new RequestId(++_nextId), store);
         _isRestoring = backup is not null;
         Store = store;
+        TransferRate = () => settings.MaxTransferRate;
+        _copies = new CopyQueue(self, () => TransferRate(), () => new RequestId(++_nextId));
         _link = new LinkWorker(self, settings, new Prng(random.Next()), store, contexts);
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
-    public Instant Deadline => Instant.Min(_link.Deadline, Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
+    public Instant Deadline => Instant.Min(
+        Instant.Min(_link.Deadline, _copies.Deadline), Instant.Min(_restoration?.Deadline ?? Instant.Never, NextStep));
+
+    /// <summary>The source of the node's <see cref="BackgroundPace.TransferRate"/>.</summary>
+    internal Func<double> TransferRate { private get; init; }
 
     /// <summary>The progress of the restore from a backup, or null if there is none.</summary>
     public RestoreProgress? Restore => _restoration?.Progress;
@@ -116,6 +125,7 @@ public sealed class SyncWorker : INodeMachine
         _restoration?.OnView(view);
         _transfers.OnView(view, strays, now, effects);
         _refills.OnView(view, IsRestoring, now);
+        AdvanceCopies(now, effects);
         // Do not wait for a timeout from an unreachable peer, which would delay other exchanges and transfers.
         if (_exchange is not null && !view.IsReachable(_exchange.Pair.Peer))
         {
@@ -143,8 +153,9 @@ public sealed class SyncWorker : INodeMachine
         return _link.CheckBarrier();
     }
 
-    /// <summary>Returns whether an exchange may hold a key's record in memory.</summary>
-    public bool IsRepairing(Key key) => _exchange?.IsRepairing(key) == true;
+    /// <summary>Returns whether an exchange or a copy may hold a key's record in memory.</summary>
+    public bool IsRepairing(Key key) =>
+        _exchange?.IsRepairing(key) == true || (_view is not null && _copies.IsRunning(_view.Ring.PartitionOf(key)));
 
     /// <summary>Handles a message, which may be late or a duplicate.</summary>
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
@@ -154,6 +165,10 @@ public sealed class SyncWorker : INodeMachine
         {
             case ReapAsk ask:
                 effects.Send(from, ask.Refuse(key => IsRepairing(key) || IsRestoring));
+                return;
+            case CopyGetReply or CopyPutReply:
+                _copies.OnMessage(from, message, now);
+                AdvanceCopies(now, effects);
                 return;
             case SyncKeys keys:
                 _knownDifferences[keys.Pair] = keys.Keys;
@@ -175,12 +190,17 @@ public sealed class SyncWorker : INodeMachine
         _link.OnTime(now, effects);
         _restoration?.OnTime(now, effects);
         CheckRestoreFinished(now);
+        if (now >= _copies.Deadline) AdvanceCopies(now, effects);
         if (now < NextStep) return;
         _transfers.OnTime(_schedule, now);
         _refills.OnTime(_view, _schedule, now, effects);
         if (_exchange is null && Next(_view, now, out var keys) is { } pair)
         {
-            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys) { RecordBytes = _recordBytes };
+            _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys)
+            {
+                RecordBytes = _recordBytes,
+                CopyAbove = MayCopy(pair) && !_copies.HasCopied(pair) ? _settings.SyncWindow : int.MaxValue,
+            };
             _timeoutAt = now + ResponseTimeout;
             _exchange.Start(effects);
         }
@@ -211,7 +231,36 @@ public sealed class SyncWorker : INodeMachine
         }
 
         keys = default;
-        return _schedule.Take(view, now);
+        while (_schedule.Take(view, now) is { } due)
+        {
+            if (!_copies.Covers(due)) return due;
+            _schedule.Hurry(due, now + RetryDelay);
+        }
+
+        return null;
+    }
+
+    private bool MayCopy(SyncPair pair) => _view!.SpokenLevel >= CopyGet.Level && _view.IsReachable(pair.Peer)
+        && (_transfers.IsGain(pair) || _refills.Contains(pair));
+
+    private void AdvanceCopies(Instant now, Effects effects)
+    {
+        foreach (var copy in _copies.Advance(MayCopy, now, effects))
+        {
+            _total = _total with { KeysRepaired = _total.KeysRepaired + copy.Changed };
+            if (MayCopy(copy.Pair)) _schedule.Hurry(copy.Pair, now);
+            else if (!_transfers.Contains(copy.Pair)) _transfers.OnFetched(_view!, copy.Pair, now);
+        }
+    }
+
+    // A large node builds its trees for many minutes, during which its peers should not poll each pair every second.
+    private void RetryIfNotReady(SyncPair pair, SyncEnd end, Instant now)
+    {
+        if (!_notReadySince.Remove(pair, out var since)) since = now;
+        if (end != SyncEnd.NotReady) return;
+        _notReadySince.Add(pair, since);
+        var delay = Math.Clamp((now - since).Ticks / 8, RetryDelay.Ticks, MaxRetryDelay.Ticks);
+        _schedule.Hurry(pair, now + TimeSpan.FromTicks(delay));
     }
 
     private void Advance(Instant now, Effects effects)
@@ -244,7 +293,8 @@ public sealed class SyncWorker : INodeMachine
         (_exchange, _recordBytes) = (null, exchange.RecordBytes);
         _timeoutAt = _resumeAt = Instant.Never;
         _schedule.Pause(now, _share(), hasFoundNothing: exchange.Differing == 0 && end != SyncEnd.Failed);
-        if (end == SyncEnd.NotReady) _schedule.Hurry(exchange.Pair, now + RetryDelay);
+        RetryIfNotReady(exchange.Pair, end, now);
+        if (!exchange.LeavesToCopy.IsEmpty) _copies.Add(exchange.Pair, exchange.LeavesToCopy, now);
         _total = _total with
         {
             Exchanges = _total.Exchanges + (end == SyncEnd.Done ? 1 : 0),
@@ -257,6 +307,7 @@ public sealed class SyncWorker : INodeMachine
         if (end == SyncEnd.Done) RebuildTreesIfSuspect(exchange, effects);
         var nothingLeft = end == SyncEnd.Done && exchange is { IsComparison: true } && exchange.Differing == exchange.Repaired;
         if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerRefilling, now);
+        if (nothingLeft) _copies.OnCompared(exchange.Pair);
         var isTransfer = _transfers.Contains(exchange.Pair);
         if (_transfers.OnEnded(_view!, exchange.Pair, nothingLeft, effects)) _schedule.Hurry(exchange.Pair, now + RetryDelay);
         // The pair may have become urgent again meanwhile. Another exchange could fetch dropped rows back.
@@ -275,20 +326,20 @@ public sealed class SyncWorker : INodeMachine
         effects.Observe(new Observation.RepairEnded(_repairPairs, _total.KeysRepaired - began.KeysRepaired, _total.Failed - began.Failed));
     }
 
-    // Writes in flight can make leaves differ although all their keys match. If that happens twice in a row, one of the
-    // trees is wrong, so both are rebuilt.
+    // Writes in flight can make leaves differ although all their keys match. If that happens to the same leaf twice in
+    // a row, one of the trees is wrong, so both are rebuilt.
     private void RebuildTreesIfSuspect(SyncExchange exchange, Effects effects)
     {
         var pair = exchange.Pair;
         if (exchange.Leaves == 0 || exchange.Differing > 0)
         {
-            _suspectPairs.Remove(pair);
+            _suspectLeaves.Remove(pair);
             return;
         }
 
-        if (!_suspectPairs.Remove(pair))
+        if (!_suspectLeaves.Remove(pair, out var earlier) || !earlier.Intersect(exchange.DifferingLeaves).Any())
         {
-            _suspectPairs.Add(pair);
+            _suspectLeaves.Add(pair, exchange.DifferingLeaves);
             return;
         }
 

@@ -10,8 +10,9 @@ namespace Dynamo.Core;
 /// </code>
 /// A transfer is an ordinary rate-limited exchange, repeated until one is clean: it leaves nothing to repair. After a
 /// crash of either side, it resumes by comparing the trees again.
+/// A <see cref="ReplicaCopy"/> moves the bulk of a gain.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), sections 4.7, 4.8.2 and 4.9.
-/// Differs: the paper transfers a partition's files; here nothing is copied that the receiver has.
+/// Differs: the paper transfers a partition's files; here only the rows in differing leaves are copied.
 /// </remarks>
 internal sealed class TransferList
 {
@@ -59,6 +60,9 @@ internal sealed class TransferList
     /// <summary>Returns whether a pair is a pending transfer.</summary>
     public bool Contains(SyncPair pair) =>
         _gains.Contains(pair) || (_losses.TryGetValue(pair.Partition, out var losses) && losses.Contains(pair));
+
+    /// <summary>Returns whether a pair is a pending transfer to this node.</summary>
+    public bool IsGain(SyncPair pair) => _gains.Contains(pair);
 
     /// <summary>Handles the end of an exchange. Returns whether it was a transfer that must be repeated.</summary>
     public bool OnEnded(ClusterView view, SyncPair pair, bool nothingLeft, Effects effects)

@@ -105,6 +105,8 @@ internal enum MessageTag : byte
     DiskNotice = 212,
     RangeCheck = 220,
     RangeCheckReply = 221,
+    CopyGet = 230,
+    CopyGetReply = 231,
     BulkVote = 235,
     PublishChanges = 240,
     EncryptionGet = 251,

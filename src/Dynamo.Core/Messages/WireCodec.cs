@@ -235,6 +235,12 @@ public static partial class WireCodec
             case DiskNotice m:
                 to.Bool(m.IsLow);
                 break;
+            case CopyGet m:
+                WriteCopyGet(to, m);
+                break;
+            case CopyGetReply m:
+                WriteCopyPage(to, m);
+                break;
             case TreeDoubt m:
                 Partition(to, m.Partition);
                 break;
@@ -360,6 +366,8 @@ public static partial class WireCodec
             MessageTag.NodeStopping => new NodeStopping(from.Bool()),
             MessageTag.NodeStoppingReply => new NodeStoppingReply(from.Bool()),
             MessageTag.DiskNotice => new DiskNotice(from.Bool()),
+            MessageTag.CopyGet => ReadCopyGet(ref from),
+            MessageTag.CopyGetReply => ReadCopyPage(ref from),
             MessageTag.TreeDoubt => new TreeDoubt(Partition(ref from)),
             var other when IsConsensus(other) => ReadConsensus(other, ref from),
             _ => null,

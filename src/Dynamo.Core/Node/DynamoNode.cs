@@ -268,8 +268,9 @@ public sealed partial class DynamoNode
     public void Stop(Instant now, Effects effects)
     {
         Step(_coordinator, (_, at, e) => _requestCoordinator.Stop(at, e), now, effects);
+        var replicas = _replicas.Values.Select(static replica => (Replica)replica.Machine);
         List<StoreChange> seals =
-            [.. _replicas.Values.Select(static replica => ((Replica)replica.Machine).Seal()).OfType<StoreChange>()];
+            [.. replicas.SelectMany(replica => new[] { replica.Seal(), replica.Save(now) }).OfType<StoreChange>()];
         if (StopWatches(now, effects) is { } logs) seals.Add(logs);
         if (seals.Count > 0) effects.Write(new WriteId(++_nextWrite), seals);
     }

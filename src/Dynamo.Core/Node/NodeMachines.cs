@@ -15,6 +15,7 @@ internal sealed class NodeMachines(
     NodeId self, Founding founding, INodeStore store, NodeSettings settings, Func<ulong> entropy)
 {
     private readonly Quarantine _quarantine = new();
+    private ScanBudget? _scans;
 
     /// <summary>The source of the latest cluster view, which is null until the first one is published.</summary>
     public required Func<ClusterView?> View { private get; init; }
@@ -49,13 +50,14 @@ internal sealed class NodeMachines(
         LoadRemoteCodec = link => RemoteContextKeys.Load(store, link),
     };
 
-    public Replica CreateReplica(PartitionId partition) => new(self, partition, store, settings, entropy()) { LatestView = View };
+    public Replica CreateReplica(PartitionId partition) =>
+        new(self, partition, store, settings, entropy(), _scans ??= new(TransferRate)) { LatestView = View };
 
     public HandoffSender CreateHandoffSender(NodeId owner) => new(owner, store, settings, entropy(), BackgroundShare);
 
     /// <summary>Creates the anti-entropy worker, which also restores from <paramref name="backup"/> if given.</summary>
     public SyncWorker CreateSyncWorker(INodeStore? backup, Func<ContextCodec> contexts) =>
-        new(self, settings, entropy(), backup, BackgroundShare, store, contexts);
+        new(self, settings, entropy(), backup, BackgroundShare, store, contexts) { TransferRate = TransferRate };
 
     public HintRehoming CreateHintRehoming() => new(store, settings, entropy(), BackgroundShare);
 

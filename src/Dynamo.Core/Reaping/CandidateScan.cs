@@ -80,7 +80,7 @@ internal sealed class CandidateScan(ReplicaContext node, ReplicaRows rows)
             }
 
             _cursor = key;
-            if (ConsistentRow.Is(key, stored.Record) || node.IsConsistent(key)) continue;
+            if (node.IsConsistent(key, stored.Record)) continue;
             rows.Reaping.TrackScanned(key, stored.Record, now);
             rows.Expiry.Track(key, stored.Record);
         }

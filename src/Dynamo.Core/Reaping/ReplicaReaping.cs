@@ -58,6 +58,22 @@ internal sealed class ReplicaReaping
         else _candidates.Add(key, _untrackedSince.Value);
     }
 
+    /// <summary>Saves the first candidates, and whether a scan must find others.</summary>
+    public void Save(WireWriter to, bool hasUntracked)
+    {
+        var keys = SavedReplica.Fit(_candidates.Keys);
+        WireCodec.Keys(to, keys);
+        to.Bool(hasUntracked || keys.Length < _candidates.Count);
+    }
+
+    public void Load(ref WireReader from, Instant now)
+    {
+        var keys = WireCodec.Keys(ref from);
+        HasOverflowed = from.Bool();
+        if (from.Failed) return;
+        foreach (var key in keys) _candidates[key] = now;
+    }
+
     /// <summary>Returns whether a guard rejects a record because it holds a superseded value.</summary>
     /// <remarks>
     /// A guard yields to hinted handoff, which aborts the batch just as the guard's expiry would. The sender's hint

@@ -10,7 +10,14 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
     // Usually at most one write is pending, so it is held in a field to avoid the dictionary.
     private (WriteId Id, PendingWrite? Write) _first;
     private readonly Dictionary<WriteId, PendingWrite> _others = [];
-    private ulong _lastId;
+    private ulong _lastId, _completed;
+
+    /// <summary>A change that is added to every write until one of them is durable, or null.</summary>
+    /// <remarks>It must be set before the first write.</remarks>
+    public StoreChange? Prerequisite { get; set; }
+
+    /// <summary>Whether the result of every write is known.</summary>
+    public bool AreAllComplete => _completed == _lastId;
 
     /// <summary>The number of pending writes whose dots no durable lease covers.</summary>
     public int Unleased { get; private set; }
@@ -50,7 +57,7 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
     public WriteId EnqueueWithoutResponse(IReadOnlyList<StoreChange> changes, Effects effects)
     {
         var id = new WriteId(++_lastId);
-        effects.Write(id, changes);
+        effects.Write(id, Prerequisite is null ? changes : [Prerequisite, .. changes]);
         return id;
     }
 
@@ -64,11 +71,13 @@ internal sealed class PendingWrites(ReplicaContext node, ReplicaGeneration gener
     /// <summary>Sends the response that waits for a write. Returns false for a background write.</summary>
     public bool TryComplete(WriteId id, WriteResult result, Effects effects)
     {
+        _completed++;
+        if (result.Ok) Prerequisite = null;
         if (Take(id) is not { } pending) return false;
         if (pending.IsUnleased) Unleased--;
         if (result.Ok) OnDurable(pending, effects);
-        // A reaper or a restoring node is not sent failures, because it retries until it gets a response.
-        else if (pending.Response is { } response and not (ReapReply or ReapedReply))
+        // A reaper, a copy or a restoring node is not sent failures, because it retries until it gets a response.
+        else if (pending.Response is { } response and not (ReapReply or ReapedReply or CopyGetReply or CopyPutReply))
             effects.Send(pending.To, ReplicaFailures.InsteadOf(response, result.Error!));
         return true;
     }

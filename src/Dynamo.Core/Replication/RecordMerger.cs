@@ -12,7 +12,9 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
     public void OnPut(NodeId from, ReplicaPut put, Instant now, Effects effects)
     {
         var batch = new MergeBatch([], put.Reason);
+        var changesBefore = rows.ChangeCount;
         var rejection = Merge(from, put, ref batch, now, effects);
+        if (rejection != WriteRefusal.None) rows.OnAbandoned(changesBefore);
         var reply = new ReplicaPutReply(put.Id, Durable: rejection == WriteRefusal.None, rejection, put.IntendedFor);
         if (rejection != WriteRefusal.None || (batch.Changes.Count == 0 && !batch.HasQueuedData))
         {
@@ -27,9 +29,35 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
             effects.Send(from, reply with { Durable = false });
     }
 
+    /// <summary>Merges a page of a <see cref="ReplicaCopy"/> in one transaction.</summary>
+    /// <remarks>A row that is rejected or cannot be read is left to the exchange that follows the copy.</remarks>
+    public void OnPage(CopyPut page, Instant now, Effects effects)
+    {
+        if (node.ShedsWrite(Math.Max(1, node.Settings.MaxStoreBacklog / 2), effects)) return;
+        rows.Trees.PrepareForCopy(now);
+
+        // This may start a new generation, so it must precede all merges.
+        foreach (var (_, record) in page.Rows) generation.Dots.Meet(record.Clock, effects);
+        var (batch, changed) = (new MergeBatch([], PutReason.AntiEntropy), 0);
+        foreach (var (key, record) in page.Rows)
+        {
+            if (node.IsConsistent(key, record) || record.Clock.IsEmpty) continue;
+            var before = batch.Changes.Count;
+            MergeRow(key, record, default, ref batch, now, effects);
+            if (batch.Changes.Count == before) continue;
+            batch.Changes[^1] = (StoreChange.PutRecord)batch.Changes[^1] with { IsBulk = true };
+            effects.Observe(new Observation.ExchangeRepaired(node.Self, key));
+            changed++;
+        }
+
+        var reply = new CopyPutReply(page.Id, changed);
+        writes.Enqueue(
+            batch.Changes, new PendingWrite(node.Self, reply, batch.Lease, default, batch.RepairsCorruption), effects);
+    }
+
     private WriteRefusal Merge(NodeId from, ReplicaPut put, ref MergeBatch batch, Instant now, Effects effects)
     {
-        if (node.IsConsistent(put.Key) || ConsistentRow.Is(put.Key, put.Record)) return WriteRefusal.Outdated;
+        if (node.IsConsistent(put.Key, put.Record)) return WriteRefusal.Outdated;
 
         var hintOwners = HintOwnersFor(from, put);
         if (from != node.Self && node.View?.Rings is { IsSealed: true }) return WriteRefusal.Departed;

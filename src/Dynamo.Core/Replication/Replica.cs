@@ -19,12 +19,19 @@ public sealed class Replica : INodeMachine
     private readonly RecordMerger _merger;
     private readonly RowDropper _dropper;
     private readonly RowCleaner _cleaner;
+    private readonly SavedReplica _saved;
 
     /// <summary>Creates a partition's replica. <paramref name="entropy"/> seeds its generation numbers.</summary>
     public Replica(NodeId self, PartitionId partition, INodeStore store, NodeSettings settings, ulong entropy)
+        : this(self, partition, store, settings, entropy, new ScanBudget(() => settings.MaxTransferRate))
+    {
+    }
+
+    internal Replica(
+        NodeId self, PartitionId partition, INodeStore store, NodeSettings settings, ulong entropy, ScanBudget scans)
     {
         var random = new Prng(entropy);
-        _node = new ReplicaContext(self, partition, store, settings);
+        _node = new ReplicaContext(self, partition, store, settings) { Scans = scans };
         _generation = new ReplicaGeneration(_node, random);
         _reporter = new ChangeReporter(self, () => LatestView());
         _writes = new PendingWrites(_node, _generation, _reporter);
@@ -34,13 +41,14 @@ public sealed class Replica : INodeMachine
         _merger = new RecordMerger(_node, _generation, _rows, _writes);
         _dropper = new RowDropper(_node, _rows, _writes);
         _cleaner = new RowCleaner(_node, _generation, _rows, _writes);
+        _saved = new SavedReplica(_node, _rows, _writes);
     }
 
     /// <summary>The time at which <see cref="OnTime"/> must be called. Earlier calls have no effect.</summary>
     public Instant Deadline => _reader.IsBusy
         ? default
         : Instant.Min(
-            Instant.Min(_dropper.Deadline, _rows.Expiry.Deadline), Instant.Min(_rows.Trees.Deadline, _generation.Deadline));
+            Instant.Min(_dropper.Deadline, _cleaner.Deadline), Instant.Min(_rows.Trees.Deadline, _generation.Deadline));
 
     /// <summary>A source of the current cluster view, which is polled before each step.</summary>
     /// <remarks>A node has hundreds of replicas, so pushing every view to each would flood their mailboxes.</remarks>
@@ -52,6 +60,7 @@ public sealed class Replica : INodeMachine
     {
         try
         {
+            _saved.Take(effects);
             if (_node.Store.Lease(_node.Partition) is { IsSealed: false } && _generation.Dots.LeaseAhead(effects) is { } lease)
                 _writes.Enqueue([], new PendingWrite(_node.Self, null, lease), effects);
         }
@@ -70,8 +79,9 @@ public sealed class Replica : INodeMachine
 
     public void OnMessage(NodeId from, Message message, Instant now, Effects effects)
     {
-        RefreshView();
+        BeginStep(now);
         _generation.Delegated.ResolveMarks(wasEnqueued: false);
+        var changesBefore = _rows.ChangeCount;
         try
         {
             Dispatch(from, message, now, effects);
@@ -79,6 +89,7 @@ public sealed class Replica : INodeMachine
         catch (StoreFailedException fault)
         {
             // A read failed before anything was written, so the request can safely be rejected.
+            _rows.OnAbandoned(changesBefore);
             effects.Observe(new Observation.StoreFailed(fault.Message));
             if (ReplicaFailures.ReplyTo(message, fault.Message) is { } response) effects.Send(from, response);
         }
@@ -89,13 +100,14 @@ public sealed class Replica : INodeMachine
     {
         if (!result.Ok) _rows.OnWriteFailed(result.Error!, effects);
         if (!_writes.TryComplete(id, result, effects)) _dropper.OnWritten(id, result);
+        _cleaner.OnWritten(id);
         _reporter.OnWritten(id, effects);
     }
 
     /// <summary>Runs the background work that is due.</summary>
     public void OnTime(Instant now, Effects effects)
     {
-        RefreshView();
+        BeginStep(now);
         _reader.ReadNextPage(effects);
         if (_reader.TakeQueuedRead() is var (from, get)) OnMessage(from, get, now, effects);
         _rows.Trees.OnTime(now, effects);
@@ -110,6 +122,14 @@ public sealed class Replica : INodeMachine
     /// <remarks>Call this after all other writes have been enqueued.</remarks>
     public StoreChange? Seal() =>
         _generation.SealedLease is { } lease ? new StoreChange.PutLease(_node.Partition, lease) : null;
+
+    /// <summary>Returns the change that spares the next start a scan of the rows, or null.</summary>
+    /// <remarks>Call this last in a clean shutdown, and only if the effects of every step were applied.</remarks>
+    internal StoreChange? Save(Instant now)
+    {
+        BeginStep(now);
+        return _saved.Save(_cleaner.HasUntrackedCandidates);
+    }
 
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     internal RowsChanged? TakeUnreportedChanges() => _reporter.TakeAll();
@@ -146,6 +166,13 @@ public sealed class Replica : INodeMachine
             case TreeGet or LeafGet or TreeDoubt:
                 _rows.Trees.OnMessage(from, message, now, effects);
                 break;
+            case CopyGet get when _node.View is { } view:
+                // A scan does not report which rows are durable, and a dot must not leave before its lease is.
+                _writes.SendWhenDurable(from, CopySource.Read(_node, view, get), hasQueuedData: true, effects);
+                break;
+            case CopyPut page when from == _node.Self:
+                _merger.OnPage(page, now, effects);
+                break;
             case DropRows when from == _node.Self:
                 _dropper.Start(now);
                 break;
@@ -163,9 +190,10 @@ public sealed class Replica : INodeMachine
         }
     }
 
-    private void RefreshView()
+    private void BeginStep(Instant now)
     {
         if (LatestView() is { } view && !ReferenceEquals(view, _node.View)) OnView(view);
+        _saved.Load(now);
     }
 
     // One write per step: the next must see this one's changes, which reach the store only when the step ends.

@@ -13,6 +13,8 @@ internal sealed class ReplicaContext(NodeId self, PartitionId partition, INodeSt
 
     public NodeSettings Settings => settings;
 
+    public required ScanBudget Scans { get; init; }
+
     /// <summary>The latest cluster view, or null if the cluster is not known yet.</summary>
     public ClusterView? View { get; set; }
 
@@ -35,6 +37,9 @@ internal sealed class ReplicaContext(NodeId self, PartitionId partition, INodeSt
 
     /// <summary>Returns whether a key is in a consistent bucket, whose rows only consensus may change.</summary>
     public bool IsConsistent(Key key) => View?.ConsistentTypeOf(key.Bucket) is not null;
+
+    /// <summary>Returns whether a row belongs to consensus, even if its bucket type is not known yet.</summary>
+    public bool IsConsistent(Key key, Record record) => IsConsistent(key) || ConsistentRow.Is(key, record);
 
     public ImmutableArray<NodeId> OwnersOf(Key key) =>
         View!.Ring.PreferenceList(partition, View.PropertiesOf(key.Bucket).NVal);

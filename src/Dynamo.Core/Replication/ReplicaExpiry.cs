@@ -2,32 +2,36 @@ namespace Dynamo.Core;
 
 /// <summary>A replica's rows that have expiring values, ordered by expiry time.</summary>
 /// <remarks>
-/// Only the earliest are tracked, and the partition is rescanned when the first of the others is due. Removing a value
-/// late only costs space, because reads never return expired values.
+/// Only the earliest are tracked, and a scan finds the others (<see cref="ExpiryOverflow"/>). It advances only as fast
+/// as they are removed, so a backlog of any size costs one pass. Removing a value late only costs space, because reads
+/// never return expired values.
 /// </remarks>
-internal sealed class ReplicaExpiry(NodeSettings settings)
+internal sealed class ReplicaExpiry(ReplicaContext node)
 {
-    private const int MaxTracked = 10_000;
-    private const int PageSize = 100;
+    public const int MaxTracked = 10_000;
+
+    private const int PageSize = 100, ScanRows = 200;
     private static readonly TimeSpan BatchInterval = TimeSpan.FromSeconds(1), ClockRetryDelay = TimeSpan.FromSeconds(10);
     private readonly SortedSet<(long At, Key Key)> _byExpiry = [];
     private readonly Dictionary<Key, long> _entries = [];
     private Instant _notBefore;
-
-    // The earliest expiry time of the rows that did not fit in the table.
-    private long _firstUntracked = long.MaxValue;
+    private ExpiryOverflow _overflow = new();
+    private bool _isScanning;
+    private Key? _cursor;
 
     /// <summary>The time at which <see cref="TakeExpired"/> has keys to return or a rescan is due.</summary>
-    public Instant Deadline => Math.Min(FirstTracked, _firstUntracked) is var first and not long.MaxValue
-        ? Later(_notBefore, new Instant(first) + settings.MaxClockSkew)
-        : Instant.Never;
+    public Instant Deadline => _isScanning ? _notBefore
+        : Math.Min(FirstTracked, _overflow.ScanAt) is var first and not long.MaxValue
+            ? Later(_notBefore, new Instant(first) + node.Settings.MaxClockSkew)
+            : Instant.Never;
 
     private long FirstTracked => _byExpiry.Count == 0 ? long.MaxValue : _byExpiry.Min.At;
 
     /// <summary>Tracks a row that the replica has written or scanned.</summary>
-    public void Track(Key key, Record record)
+    public void Track(Key key, Record record) => Track(key, record.NextExpiry);
+
+    private void Track(Key key, long at)
     {
-        var at = record.NextExpiry;
         if (_entries.Remove(key, out var before)) _byExpiry.Remove((before, key));
         if (at == long.MaxValue) return;
         _byExpiry.Add((at, key));
@@ -36,15 +40,17 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
         var last = _byExpiry.Max;
         _byExpiry.Remove(last);
         _entries.Remove(last.Key);
-        _firstUntracked = Math.Min(_firstUntracked, last.At);
+        _overflow.Add(last.At);
     }
 
-    /// <summary>Postpones expiry, because the node's clock cannot be trusted.</summary>
+    /// <summary>Postpones expiry, because the node's clock cannot be trusted or its store has failed.</summary>
     public void Postpone(Instant now) => _notBefore = now + ClockRetryDelay;
 
     /// <summary>Removes and returns a page of keys that have expired, allowing for the maximum clock skew.</summary>
+    /// <exception cref="StoreFailedException">The scan could not read the store, and can be continued.</exception>
     public List<Key> TakeExpired(Instant now)
     {
+        var scanned = _byExpiry.Count < PageSize || !IsDue(_byExpiry.ElementAt(PageSize - 1).At, now) ? Scan(now) : 0;
         var due = new List<Key>();
         while (due.Count < PageSize && IsDue(FirstTracked, now))
         {
@@ -55,20 +61,46 @@ internal sealed class ReplicaExpiry(NodeSettings settings)
         }
 
         // Pause so that keys are expired in batches, unless a full page shows that more are due.
-        _notBefore = due.Count < PageSize ? now + BatchInterval : now;
+        _notBefore = _isScanning || due.Count == PageSize
+            ? node.Scans.Charge(scanned + due.Count, 0, now)
+            : now + BatchInterval;
         return due;
     }
 
-    /// <summary>Returns true, once, when an untracked row is due and no tracked one is.</summary>
-    public bool MustRescan(Instant now)
+    /// <summary>Saves the rows that expire first, and leaves the others to a scan.</summary>
+    public void Save(WireWriter to)
     {
-        if (!IsDue(_firstUntracked, now) || IsDue(FirstTracked, now)) return false;
-        _firstUntracked = long.MaxValue;
-        return true;
+        var keys = SavedReplica.Fit(_byExpiry.Select(static entry => entry.Key));
+        foreach (var (at, _) in _byExpiry.Skip(keys.Length)) _overflow.Add(at);
+        if (_isScanning) _overflow.Add(0);
+        _overflow.Save(to);
+        WireCodec.Keys(to, keys);
+        foreach (var key in keys) to.Signed(_entries[key]);
+    }
+
+    public void Load(ref WireReader from)
+    {
+        _overflow.Load(ref from);
+        foreach (var key in WireCodec.Keys(ref from))
+            if (from.Signed() is var at && !from.Failed) Track(key, at);
+    }
+
+    // Reads the next page if a scan is running or due, and returns its number of rows.
+    private int Scan(Instant now)
+    {
+        if (!_isScanning && !IsDue(_overflow.ScanAt, now)) return 0;
+        var page = node.Store.ScanOutlines(node.Partition, _cursor, ScanRows);
+        if (!_isScanning) _overflow = new ExpiryOverflow();
+        foreach (var (key, stored) in page)
+            if (!node.IsConsistent(key, stored.Record)) Track(key, stored.Record);
+        _overflow.ScannedRows += page.Count;
+        _isScanning = page.Count > 0;
+        _cursor = _isScanning ? node.View?.SkipConsistentType(page[^1].Key) ?? page[^1].Key : null;
+        return page.Count;
     }
 
     private bool IsDue(long expiry, Instant now) =>
-        expiry != long.MaxValue && new Instant(expiry) + settings.MaxClockSkew <= now;
+        expiry != long.MaxValue && new Instant(expiry) + node.Settings.MaxClockSkew <= now;
 
     private static Instant Later(Instant a, Instant b) => a > b ? a : b;
 }

@@ -20,8 +20,8 @@ internal sealed class ReplicaRows
     {
         (_node, _generation, _writes) = (node, generation, writes);
         Reaping = new ReplicaReaping(node, entropy);
-        Trees = new ReplicaTrees(node.Partition, node.Store, node.Settings, OnRowScanned);
-        Expiry = new ReplicaExpiry(node.Settings);
+        Trees = new ReplicaTrees(node.Partition, node.Store, node.Settings, OnRowScanned) { Budget = node.Scans };
+        Expiry = new ReplicaExpiry(node);
     }
 
     public ReplicaTrees Trees { get; }
@@ -34,6 +34,9 @@ internal sealed class ReplicaRows
 
     /// <summary>The paged read of a large CRDT that is in progress, or null.</summary>
     public RowsRead? PagedRead { get; set; }
+
+    /// <summary>The number of changes to own rows so far.</summary>
+    public long ChangeCount { get; private set; }
 
     private INodeStore Store => _node.Store;
 
@@ -132,6 +135,38 @@ internal sealed class ReplicaRows
         Trees.Drop();
     }
 
+    /// <summary>Discards the trees if they have changes since a count that will not be written.</summary>
+    public void OnAbandoned(long changeCount)
+    {
+        if (ChangeCount != changeCount) Trees.Drop();
+    }
+
+    /// <summary>Writes everything that a scan of the rows would find; see <see cref="SavedReplica"/>.</summary>
+    public void Save(WireWriter to, bool hasUntrackedCandidates)
+    {
+        to.Count(_highestCounters.Count);
+        foreach (var (replica, counter) in _highestCounters)
+        {
+            to.Text(replica.Node.Name);
+            to.Fixed64(replica.Generation);
+            to.Number(counter);
+        }
+
+        Reaping.Save(to, hasUntrackedCandidates);
+        Expiry.Save(to);
+        Trees.Save(to);
+    }
+
+    /// <summary>Reads what <see cref="Save"/> wrote. The rows count as scanned only if the trees are valid.</summary>
+    public void Load(ref WireReader from, Instant now)
+    {
+        for (var left = from.Count(int.MaxValue); left > 0 && !from.Failed; left--)
+            _highestCounters[new ReplicaId(from.Node(), from.Fixed64())] = from.Number();
+        Reaping.Load(ref from, now);
+        Expiry.Load(ref from);
+        Trees.Load(ref from, now);
+    }
+
     private StoreChange Put(Key key, NodeId owner, StoredRecord row) => owner.IsNone
         ? new StoreChange.PutRecord(_node.Partition, key, row)
         : new StoreChange.PutHint(new Hint(owner, _node.Partition, key, row, Store.NextHintStamp()));
@@ -156,6 +191,7 @@ internal sealed class ReplicaRows
             PagedRead?.OnChange(key, before);
         }
 
+        ChangeCount++;
         Trees.OnChange(key, before, after);
         Reaping.Track(key, after, now);
         Expiry.Track(key, after);

@@ -6,6 +6,13 @@ namespace Dynamo.Core;
 internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generation, ReplicaRows rows, PendingWrites writes)
 {
     private readonly CandidateScan _scan = new(node, rows);
+    private WriteId? _expiryWrite;
+
+    /// <summary>The time at which to call <see cref="ExpireValues"/>. One page is written at a time.</summary>
+    public Instant Deadline => _expiryWrite is null ? rows.Expiry.Deadline : Instant.Never;
+
+    /// <inheritdoc cref="CandidateScan.HasRowsLeft"/>
+    public bool HasUntrackedCandidates => _scan.HasRowsLeft;
 
     // The ring's digest, or 0 during a change. A reaper in a linked cluster checks it to be sure it knows every node.
     private ulong SettledRingDigest => node.View?.Rings is { Next: null, Leaving.IsEmpty: true } rings ? rings.Settled.Digest : 0;
@@ -13,7 +20,7 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
     /// <summary>Replaces a page of expired values with tombstones, if any are due.</summary>
     public void ExpireValues(Instant now, Effects effects)
     {
-        if (now < rows.Expiry.Deadline) return;
+        if (now < Deadline) return;
         if (node.View is { Clock.IsTrusted: false })
         {
             rows.Expiry.Postpone(now);
@@ -35,10 +42,16 @@ internal sealed class RowCleaner(ReplicaContext node, ReplicaGeneration generati
         {
             // The next tree scan finds the remaining keys again.
             rows.OnWriteFailed(fault.Message, effects);
+            rows.Expiry.Postpone(now);
         }
 
-        if (changes.Count > 0) writes.EnqueueWithoutResponse(changes, effects);
-        if (rows.Expiry.MustRescan(now)) rows.Trees.Renew(now);
+        if (changes.Count > 0) _expiryWrite = writes.EnqueueWithoutResponse(changes, effects);
+        DiscardedRows.Report(node.Self, node.Store, effects);
+    }
+
+    public void OnWritten(WriteId id)
+    {
+        if (id == _expiryWrite) _expiryWrite = null;
     }
 
     /// <summary>Handles a message from a reaper or a restoring node, and ignores all others.</summary>

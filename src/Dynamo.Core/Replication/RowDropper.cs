@@ -5,12 +5,12 @@ internal sealed class RowDropper(ReplicaContext node, ReplicaRows rows, PendingW
 {
     private const int PageSize = 100;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-    private readonly SortedSet<ulong> _pendingWriteIds = [];
+    private WriteId? _write;
     private Instant _lastAttempt;
     private Key? _cursor;
 
-    /// <summary>The time at which to call <see cref="DropPage"/>.</summary>
-    public Instant Deadline { get; private set; } = Instant.Never;
+    /// <summary>The time at which to call <see cref="DropPage"/>. One page is written at a time.</summary>
+    public Instant Deadline { get => _write is null ? field : Instant.Never; private set; } = Instant.Never;
 
     /// <summary>Schedules a scan from the partition's first row.</summary>
     public void Start(Instant at) => (Deadline, _cursor) = (at, null);
@@ -42,13 +42,15 @@ internal sealed class RowDropper(ReplicaContext node, ReplicaRows rows, PendingW
         }
 
         if (_cursor is not null) _cursor = view.SkipConsistentType(_cursor);
-        if (changes.Count > 0) _pendingWriteIds.Add(writes.EnqueueWithoutResponse(changes, effects).Value);
-        if (page.Count > 0) Deadline = now;
+        if (changes.Count > 0) _write = writes.EnqueueWithoutResponse(changes, effects);
+        if (page.Count > 0) Deadline = page.Count < PageSize ? now : node.Scans.Charge(PageSize, 0, now);
     }
 
     /// <summary>Schedules a new scan if the removal of a page has failed.</summary>
     public void OnWritten(WriteId id, WriteResult result)
     {
-        if (_pendingWriteIds.Remove(id.Value) && !result.Ok) Start(_lastAttempt + RetryDelay);
+        if (id != _write) return;
+        _write = null;
+        if (!result.Ok) Start(_lastAttempt + RetryDelay);
     }
 }

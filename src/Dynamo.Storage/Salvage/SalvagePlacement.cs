@@ -54,9 +54,11 @@ internal sealed class SalvagePlacement
     /// <summary>Returns whether a metadata entry is still true of a store that has lost writes.</summary>
     /// <remarks>
     /// The store has forgotten votes and changes, so it needs a new voter id and a new lineage for watches. Leases are
-    /// not copied either: every partition starts a new generation, so no dot is issued twice.
+    /// not copied either: every partition starts a new generation, so no dot is issued twice. Saved Merkle trees would
+    /// hide the rows that were lost.
     /// </remarks>
-    public static bool Survives(string entry) => entry is not (VoterIdentity.MetadataName or ChangeLogStore.Cell);
+    public static bool Survives(string entry) => entry is not (VoterIdentity.MetadataName or ChangeLogStore.Cell)
+        && !entry.StartsWith(SavedReplica.NamePrefix, StringComparison.Ordinal);
 
     /// <summary>Returns whether a record stays in the store.</summary>
     public bool Stays(StoreChange.PutRecord put) => IsAlone

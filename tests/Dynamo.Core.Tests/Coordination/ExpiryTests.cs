@@ -1,3 +1,5 @@
+using Dynamo.Core.Tests.AntiEntropy;
+using Dynamo.Storage;
 using Dynamo.Testing;
 
 namespace Dynamo.Core.Tests.Coordination;
@@ -158,30 +160,20 @@ public class ExpiryTests
     [Fact]
     public void More_expiring_values_than_a_replica_can_track_trigger_a_rescan()
     {
-        var expiry = new ReplicaExpiry(Settings);
-        var dot = new Dot(new ReplicaId(First, 1), 1);
-        Assert.Equal(Instant.Never, expiry.Deadline);
-        for (var i = 20_000; i > 0; i--)
-        {
-            Assert.True(Record.TryCreate(
-                VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = i }], out var record));
-            expiry.Track(Key.Of("b", $"k{i}"), record);
-        }
-
-        var now = new Instant(1_000_000_000);
-        Assert.False(expiry.MustRescan(now));
-        var taken = expiry.TakeExpired(now).Count;
+        const long hour = TimeSpan.MicrosecondsPerHour;
+        using var store = new MemoryEngine();
+        store.Enqueue(BulkRows.Rows(20_000, static i => BulkRows.RecordOf(new Value(), hour - i)), static _ => { });
+        var replica = new LoneReplica(store);
+        Assert.Equal(Instant.Never, replica.Replica.Deadline);
+        replica.Hashes();
+        Assert.True(replica.Step());
 
         // A value that expires much later takes a free slot, and must not delay the rescan.
-        Assert.True(Record.TryCreate(
-            VersionVector.Of(DotRange.Of(dot)), [new Sibling(dot, 1, new Value()) { ExpiresAt = 1L << 50 }],
-            out var late));
-        expiry.Track(Key.Of("b", "late"), late);
-        while (expiry.TakeExpired(now) is { Count: > 0 } page) taken += page.Count;
-        Assert.Equal(10_000, taken);
-        Assert.True(expiry.Deadline <= now + TimeSpan.FromSeconds(1));
-        Assert.True(expiry.MustRescan(now));
-        Assert.False(expiry.MustRescan(now));
+        var late = BulkRows.RecordOf(new Value(), 1L << 50);
+        replica.Receive(new ReplicaPut(default, BulkRows.Partition, Key, late, default, PutReason.Write));
+        for (replica.Apply(); replica.Replica.Deadline < new Instant(hour * 11 / 10); replica.Apply()) replica.Step();
+        Assert.Equal(20_000, store.Counts().Tombstones);
+        Assert.True(replica.Replica.Deadline >= new Instant(late.NextExpiry));
     }
 
     private static void AssertNothing(VirtualCluster cluster) =>

@@ -11,6 +11,7 @@ public class WireTagTests
     [
         typeof(RowsChanged), typeof(BeginDrain), typeof(PeerDisconnected), typeof(VoterLoad),
         typeof(CoordinateWrite), typeof(CoordinateWriteReply), typeof(ReapCandidates), typeof(ReapCandidatesReply),
+        typeof(CopyPut), typeof(CopyPutReply),
         typeof(SyncKeys), typeof(GainsHeld), typeof(StoreFilled), typeof(RequestsEnded), typeof(DropRows),
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
         typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
@@ -72,6 +73,7 @@ public class WireTagTests
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
+            + " CopyGet=230 CopyGetReply=231"
             + " BulkVote=235 PublishChanges=240 EncryptionGet=251 EncryptionGetReply=252",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"

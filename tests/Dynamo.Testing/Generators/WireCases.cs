@@ -93,6 +93,10 @@ internal static class WireCases
             Any.Id(r), Any.Partition(r), r.Below(17), Any.Many(r, 20, Place), MaybeKey(r), r.Below(ReplicaTrees.MaxPage + 1)),
         r => new LeafGetReply(
             Any.Id(r), (TreeStatus)r.Below(4), Any.Many(r, 9, static x => new LeafEntry(Any.Key(x), x.Next())), r.Chance(0.5)),
+        r => new CopyGet(
+            Any.Id(r), Any.Partition(r), r.Below(17), Any.Many(r, 20, Place), MaybeKey(r), r.Below(CopyGet.MaxRows)),
+        r => new CopyGetReply(
+            Any.Id(r), Any.Many(r, 4, static x => new CopiedRow(Any.Key(x), Any.Record(x))), MaybeKey(r), r.Next()),
         r => new TreeDoubt(Any.Partition(r)),
         r => new ReapAsk(Any.Id(r), (ReapStage)r.Below(8), Any.Partition(r), Any.Many(r, 4, static x => new ReapItem(
             Any.Key(x), x.Below(17), x.Next(), Any.Vector(x), Any.Vector(x, 3)))),
