@@ -75,8 +75,7 @@ internal sealed class CopyQueue(NodeId self, Func<double> rate, Func<RequestId> 
     {
         var open = Running.Sum(static copy => copy.Bytes);
         var received = open + endedBytes - _reportedOpenBytes;
-        var hasChanged = received > 0 || endedBytes > 0 || _copies.Count != _reportedCount;
-        if (!hasChanged) return;
+        if (received == 0 && endedBytes == 0 && _copies.Count == _reportedCount) return;
         (_reportedOpenBytes, _reportedCount) = (open, _copies.Count);
         effects.Observe(
             new Observation.TransferProgress(TransferKind.Buckets, received, _copies.Count) { OpenBytes = open });

@@ -6,7 +6,7 @@ namespace Dynamo.Core;
 internal static class CopySource
 {
     /// <exception cref="StoreFailedException">The store could not be read.</exception>
-    public static CopyGetReply Read(ReplicaContext node, ClusterView view, CopyGet get)
+    public static CopyGetReply Read(ReplicaContext node, ClusterView view, CopyGet get, double bytesPerSecond)
     {
         Span<bool> isWanted = stackalloc bool[MerkleTree.Leaves];
         isWanted.Clear();
@@ -25,6 +25,6 @@ internal static class CopySource
 
         // This saves the round trip for an empty last page.
         if (cursor is not null && node.Store.ScanKeys(node.Partition, null, cursor, 1).Count == 0) cursor = null;
-        return new CopyGetReply(get.Id, rows.DrainToImmutable(), cursor, (ulong)node.Scans.BytesPerSecond);
+        return new CopyGetReply(get.Id, rows.DrainToImmutable(), cursor, (ulong)bytesPerSecond);
     }
 }

@@ -11,7 +11,10 @@ internal sealed class ReplicaCopy(
     NodeId self, SyncPair pair, ImmutableArray<int> leaves, CopyPace pace, Func<RequestId> nextId)
 {
     private const int MaxAttempts = 5;
-    private static readonly TimeSpan FirstTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(32);
+
+    // It never shrinks again, because a slow network would then carry every page twice.
+    private TimeSpan _timeout = TimeSpan.FromSeconds(2);
     private Fetch _fetch;
     private CopyGet? _request;
     private CopyGetReply? _page;
@@ -58,8 +61,10 @@ internal sealed class ReplicaCopy(
         if (_fetch == Fetch.Received && _write is null) WritePage(_page!, now, effects);
         if (!HasEnded && _fetch != Fetch.Due && now >= _timeoutAt)
         {
+            // An exchange would fare no better with a local store that rejects writes.
+            if (_write is null) _failures++;
+            if (_timeout < MaxTimeout) _timeout *= 2;
             (_fetch, _page, _write, _receivedUpTo) = (Fetch.Due, null, null, _durableUpTo);
-            _failures++;
         }
 
         if (HasEnded || _fetch != Fetch.Due || now < pace.Next) return;
@@ -77,7 +82,7 @@ internal sealed class ReplicaCopy(
 
     private void Send(NodeId to, Message request, Instant now, Effects effects)
     {
-        _timeoutAt = now + (FirstTimeout * (1 << _failures));
+        _timeoutAt = now + _timeout;
         effects.Send(to, request);
     }
 

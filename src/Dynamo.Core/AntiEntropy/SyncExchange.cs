@@ -46,6 +46,9 @@ internal sealed class SyncExchange
     /// <summary>Whether to set <see cref="LeafGet.AcceptsCursor"/>.</summary>
     public bool RequestsCursors { get; init; }
 
+    /// <summary>Whether the local rows are about to be dropped, so keys that only the peer has are ignored.</summary>
+    public bool IsHandover { get; init; }
+
     /// <summary>The number of leaves to fetch above which the exchange ends in favor of a copy.</summary>
     public int CopyAbove { get; init; } = int.MaxValue;
 
@@ -178,7 +181,7 @@ internal sealed class SyncExchange
         List<int> toFetch = [];
         for (var i = 0; i < _local.Hashes.Length; i++)
         {
-            if (_local.Hashes[i] == _remote.Hashes[i]) continue;
+            if (_local.Hashes[i] == _remote.Hashes[i] || (IsHandover && _local.Hashes[i] == 0)) continue;
             differing.Add((_nodes[i / MerkleTree.FanOut] * MerkleTree.FanOut) + (i % MerkleTree.FanOut));
             if (_remote.Hashes[i] != 0) toFetch.Add(differing[^1]);
         }
@@ -248,7 +251,7 @@ internal sealed class SyncExchange
                 : _local.Entries.Peek().Key.CompareTo(_remote.Entries.Peek().Key);
             var local = order <= 0 ? _local.Entries.Dequeue() : null;
             var remote = order >= 0 ? _remote.Entries.Dequeue() : null;
-            if (local?.Versions == remote?.Versions) continue;
+            if (local?.Versions == remote?.Versions || (IsHandover && local is null)) continue;
             Differing++;
             _differing.Enqueue(new Difference((local ?? remote)!.Key, local is null ? _local : remote is null ? _remote : null));
         }

@@ -199,6 +199,7 @@ public sealed class SyncWorker : INodeMachine
             _exchange = new SyncExchange(_self, pair, () => new RequestId(++_nextId), keys)
             {
                 RecordBytes = _recordBytes,
+                IsHandover = IsHandover(pair),
                 CopyAbove = MayCopy(pair) && !_copies.HasCopied(pair) ? _settings.SyncWindow : int.MaxValue,
             };
             _timeoutAt = now + ResponseTimeout;
@@ -239,6 +240,9 @@ public sealed class SyncWorker : INodeMachine
 
         return null;
     }
+
+    private bool IsHandover(SyncPair pair) => _transfers.Contains(pair) && !_transfers.IsGain(pair)
+        && !_view!.Ring.PreferenceList(pair.Partition, pair.NVal).Contains(_self);
 
     private bool MayCopy(SyncPair pair) => _view!.SpokenLevel >= CopyGet.Level && _view.IsReachable(pair.Peer)
         && (_transfers.IsGain(pair) || _refills.Contains(pair));
@@ -304,8 +308,10 @@ public sealed class SyncWorker : INodeMachine
         if (end != SyncEnd.NotReady)
             effects.Observe(new Observation.ExchangeEnded(
                 exchange.Pair.Partition, exchange.Pair.Peer, end, exchange.Differing, exchange.Repaired));
-        if (end == SyncEnd.Done) RebuildTreesIfSuspect(exchange, effects);
+        if (end == SyncEnd.Done && !exchange.IsHandover) RebuildTreesIfSuspect(exchange, effects);
         var nothingLeft = end == SyncEnd.Done && exchange is { IsComparison: true } && exchange.Differing == exchange.Repaired;
+        // A handover fetches nothing, so it must not complete a replica that the node has gained again meanwhile.
+        nothingLeft &= !exchange.IsHandover || IsHandover(exchange.Pair);
         if (nothingLeft) _refills.OnCompared(exchange.Pair, exchange.IsPeerRefilling, now);
         if (nothingLeft) _copies.OnCompared(exchange.Pair);
         var isTransfer = _transfers.Contains(exchange.Pair);

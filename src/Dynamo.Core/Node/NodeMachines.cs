@@ -51,7 +51,11 @@ internal sealed class NodeMachines(
     };
 
     public Replica CreateReplica(PartitionId partition) =>
-        new(self, partition, store, settings, entropy(), _scans ??= new(TransferRate)) { LatestView = View };
+        new(self, partition, store, settings, entropy(), _scans ??= new(BackgroundShare))
+        {
+            LatestView = View,
+            TransferRate = TransferRate,
+        };
 
     public HandoffSender CreateHandoffSender(NodeId owner) => new(owner, store, settings, entropy(), BackgroundShare);
 

@@ -23,7 +23,7 @@ public sealed class Replica : INodeMachine
 
     /// <summary>Creates a partition's replica. <paramref name="entropy"/> seeds its generation numbers.</summary>
     public Replica(NodeId self, PartitionId partition, INodeStore store, NodeSettings settings, ulong entropy)
-        : this(self, partition, store, settings, entropy, new ScanBudget(() => settings.MaxTransferRate))
+        : this(self, partition, store, settings, entropy, new ScanBudget(static () => 1))
     {
     }
 
@@ -53,6 +53,9 @@ public sealed class Replica : INodeMachine
     /// <summary>A source of the current cluster view, which is polled before each step.</summary>
     /// <remarks>A node has hundreds of replicas, so pushing every view to each would flood their mailboxes.</remarks>
     internal Func<ClusterView?> LatestView { private get; init; } = static () => null;
+
+    /// <summary>The source of the node's <see cref="BackgroundPace.TransferRate"/>.</summary>
+    internal Func<double> TransferRate { private get; init; } = static () => NodeSettings.Standard.MaxTransferRate;
 
     /// <summary>Starts the replica.</summary>
     /// <remarks>After an unclean shutdown, writes a new lease now so that the first put need not wait.</remarks>
@@ -168,7 +171,8 @@ public sealed class Replica : INodeMachine
                 break;
             case CopyGet get when _node.View is { } view:
                 // A scan does not report which rows are durable, and a dot must not leave before its lease is.
-                _writes.SendWhenDurable(from, CopySource.Read(_node, view, get), hasQueuedData: true, effects);
+                var rows = CopySource.Read(_node, view, get, TransferRate());
+                _writes.SendWhenDurable(from, rows, hasQueuedData: true, effects);
                 break;
             case CopyPut page when from == _node.Self:
                 _merger.OnPage(page, now, effects);

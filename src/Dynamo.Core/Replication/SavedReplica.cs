@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 ///   a later write, then a crash          every write erases the entry, until one of them is durable
 ///   an older release, a tool, a restore  the store's open count has risen by more than one
 ///   a row discarded as corrupt           the discard stamp has changed
-///   a failed or rejected write           nothing is saved
+///   a write that fails, or still may     it discards the trees, or nothing is saved
 ///   another n_val                        ReplicaTrees checks the tree of each bucket
 /// </code>
 /// </remarks>
@@ -18,7 +18,6 @@ internal sealed class SavedReplica(ReplicaContext node, ReplicaRows rows, Pendin
     public const string NamePrefix = "replica-";
 
     private const byte Version = 1;
-    private readonly long _failuresAtStart = node.Store.FailedTransactions;
     private readonly ulong _discardsAtStart = node.Store.DiscardStamp(node.Partition);
     private ReadOnlyMemory<byte> _taken;
 
@@ -48,8 +47,7 @@ internal sealed class SavedReplica(ReplicaContext node, ReplicaRows rows, Pendin
     /// <summary>Returns the change that saves the replica, or null if it must scan after the next start.</summary>
     public StoreChange? Save(bool hasUntrackedCandidates)
     {
-        if (node.Store is not IOpenCount store || node.Store.FailedTransactions != _failuresAtStart
-            || !writes.AreAllComplete || !rows.Trees.AreWorthSaving) return null;
+        if (node.Store is not IOpenCount store || !writes.AreAllComplete || !rows.Trees.AreWorthSaving) return null;
         var to = new WireWriter();
         to.Byte(Version);
         to.Number(store.OpenCount);

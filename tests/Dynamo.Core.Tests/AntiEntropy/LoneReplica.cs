@@ -13,7 +13,7 @@ internal sealed class LoneReplica
     public LoneReplica(IStorageEngine store, ClusterView? view = null, ScanBudget? budget = null)
     {
         _store = store;
-        budget ??= new ScanBudget(static () => NodeSettings.Standard.MaxTransferRate);
+        budget ??= new ScanBudget(static () => 1);
         Replica = new Replica(Self, BulkRows.Partition, store, NodeSettings.Standard, entropy: 1, budget);
         Replica.OnView(view ?? UsualView);
         Replica.Start(Effects);

@@ -84,6 +84,32 @@ public class ReplicaCopyTests
     }
 
     [Fact]
+    public void A_copy_outlasts_a_store_that_rejects_its_pages()
+    {
+        Fill(300);
+        var (rejected, record) = (0, _cluster.Wire);
+        _cluster.WireAndLoopback = (from, to, m) => record(from, to, m) && (m is not CopyPut || ++rejected > 10);
+        AssertRefills(300);
+        Assert.DoesNotContain(_sent, static message => message is LeafGet);
+    }
+
+    [Fact]
+    public void A_former_owner_that_restarts_hands_over_its_rows_without_fetching_the_dropped_ones()
+    {
+        Fill(2_000);
+        Join();
+        var former = default(NodeId);
+        Until(() => !(former = _cluster.Nodes.Take(3).FirstOrDefault(node => RowsOf(node) < 1_000)).IsNone);
+        _cluster.Kill(former);
+        _cluster.PutBack(former, Rows(2_001)[^1..]);
+        _cluster.Run(TimeSpan.FromSeconds(10));
+        _cluster.Start(former);
+        Until(() => RowsOf(former) == 0);
+        Assert.Equal(3 * 2_001, _cluster.Nodes.Sum(RowsOf));
+        Assert.InRange(_cluster.Machine(former).SyncProgress.KeysRepaired, 1, 3);
+    }
+
+    [Fact]
     public void A_busy_source_slows_the_copy_down()
     {
         Fill(4_000);

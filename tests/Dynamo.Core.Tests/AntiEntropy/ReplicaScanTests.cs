@@ -15,7 +15,7 @@ public sealed class ReplicaScanTests : IDisposable
     public void Tree_builds_share_one_budget()
     {
         _store.Enqueue(Rows(2_000), static _ => { });
-        var budget = new ScanBudget(static () => 1_000 * TransferThrottle.MinRowBytes);
+        var budget = new ScanBudget(static () => 1_000 * TransferThrottle.MinRowBytes / ScanBudget.BytesPerSecond);
         var replicas = Enumerable.Range(0, 4).Select(_ => new LoneReplica(_store, budget: budget)).ToList();
         while (replicas.Where(r => r.Root().Status != TreeStatus.Ready).MinBy(r => r.Replica.Deadline) is { } due)
             due.Step();

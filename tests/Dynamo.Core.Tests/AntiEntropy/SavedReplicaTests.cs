@@ -62,6 +62,7 @@ public sealed class SavedReplicaTests : IDisposable
         cluster.Start(first);
         cluster.Deliver(first, first, Put);
         cluster.Kill(first);
+        cluster.Run(TimeSpan.FromSeconds(10));
         if (keepsEntry) cluster.PutBack(first, [entry]);
         cluster.Start(first);
         cluster.Run(TimeSpan.FromSeconds(3));

@@ -136,6 +136,8 @@ public class WireTagTests
             new CoordinateWriteReply(default, Record.Empty, VersionVector.Empty, WriteRefusal.None, ""),
             new ReapCandidates(default, default),
             new ReapCandidatesReply(default, default, []),
+            new CopyPut(default, default, []),
+            new CopyPutReply(default, 0),
             new SyncKeys(default, []),
             new GainsHeld(1, NValSet.Of(3)),
             new StoreFilled(),

@@ -28,6 +28,9 @@ internal static class LargeScenario
 
     public static IEnumerable<Limit> Limits =>
     [
+        .. from data in (string[])[Table, Bucket]
+           from cost in ((string Step, string Of)[])[("restart", "node"), ("restart", "peers"), ("kill", "peers")]
+           select new Limit($"{data} {cost.Step}", $"{cost.Of}_read_mb", 100),
         new($"{Table} missed", OfLoading, 0.5),
         new($"{Table} rebuild", OfLoading, 0.25),
         new($"{Table} rebuild", EventRecord.P999, 300),

@@ -15,6 +15,9 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
 {
     private const string TableType = "dynamodb-tables.written-only-through-the-dynamodb-api-of-this-cluster";
     private const int MaxMissed = 200_000;
+
+    // The catalog and the background jobs keep a few rows.
+    private const int OtherRows = 50;
     private static readonly TimeSpan Downtime = TimeSpan.FromSeconds(3), OneWay = TimeSpan.FromMilliseconds(10);
     private static readonly IPAddress BehindProxy = IPAddress.Parse("127.0.0.2");
     private readonly List<DelayProxy> _proxies = [];
@@ -61,7 +64,7 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     {
         await cluster.Settle();
         var (peers, clock) = (cluster.UsageOf(0, 1), Stopwatch.StartNew());
-        await stop(Subject);
+        await cluster.Serve(stop(Subject));
         var stopping = clock.Elapsed.TotalSeconds;
         await Task.Delay(Downtime, cancel);
         await Task.WhenAll(cluster.Start(Subject), Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel));
@@ -149,9 +152,14 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         cluster.Members.Add(node);
         var (peers, clock) = (cluster.UsageOf(0, 1), Stopwatch.StartNew());
         var sample = await cluster.Serve(Commit());
-        return await cluster.LiveRows(node) is > 0 and var gained
-            ? sample.With(Speed(gained, clock.Elapsed)).With(Costs(node, peers))
-            : throw new BenchException("The new node has gained no item.");
+        var (time, gained) = (clock.Elapsed, await cluster.LiveRows(node));
+        if (gained <= 0) throw new BenchException("The new node has gained no item.");
+        sample = sample.With(Speed(gained, time)).With(Costs(node, peers));
+        await cluster.Until(
+            async () => await Task.WhenAll(cluster.Members.Select(cluster.LiveRows)) is var rows
+                && rows.Min() >= 0 && rows.Sum() <= (long)Copies * (cluster.Items.Count + OtherRows),
+            "former owners have not dropped their rows");
+        return sample.With(("drop_seconds", (clock.Elapsed - time).TotalSeconds));
 
         async Task Commit()
         {
@@ -188,12 +196,10 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
 
     private async Task<Sample> Delete()
     {
-        // The catalog and the background jobs keep a few rows.
-        const int otherRows = 50;
         var (before, clock) = (cluster.UsageOf(cluster.Members), Stopwatch.StartNew());
         await cluster.Calls.Call("DeleteTable", $"'TableName':'{TableWorkload.Table}'");
         foreach (var node in cluster.Members)
-            await cluster.Until(async () => await cluster.LiveRows(node) is >= 0 and < otherRows, "items are left");
+            await cluster.Until(async () => await cluster.LiveRows(node) is >= 0 and < OtherRows, "items are left");
         return new Sample("", Speed(cluster.Items.Count, clock.Elapsed))
             .With((cluster.UsageOf(cluster.Members) - before).Figures("nodes"));
     }

@@ -49,7 +49,7 @@ internal sealed class StoppedStores(IEnumerable<string> folders) : IDisposable
         return Write([new StoreChange.RemoveRecord(PartitionId.Of(key.Position, partitions), key)]);
     }
 
-    /// <summary>Reads all rows, and throws unless each item has three intact copies.</summary>
+    /// <summary>Reads all rows, and throws unless each item has three readable copies.</summary>
     public void Verify(List<int> items, int valueBytes)
     {
         var copies = new int[items.Count];
