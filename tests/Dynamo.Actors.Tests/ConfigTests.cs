@@ -308,15 +308,14 @@ public sealed class ConfigTests : IDisposable
     public void The_shipped_configuration_files_are_valid(string file, string node)
     {
         var path = Path.Combine(AppContext.BaseDirectory, "config", file);
-        Environment.SetEnvironmentVariable("DYNAMO_HTTP_TOKEN", "secret");
         Assert.Equal(new NodeId(node), NodeConfig.Load(path, [$"dynamo.node.name={node}", .. NoFiles]).Node.Self);
     }
 
     [Fact]
     public void The_production_configuration_is_self_contained()
     {
-        Environment.SetEnvironmentVariable("NODE_NAME", "node2");
-        var alone = Write("alone.conf", File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "config", "production.conf")));
+        var text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "config", "production.conf"));
+        var alone = Write("alone.conf", text.Replace("${NODE_NAME}", "node2", StringComparison.Ordinal));
         Assert.Equal("node2", NodeConfig.Load(alone, NoFiles).Node.Self.Name);
     }
 

@@ -87,10 +87,10 @@ public sealed partial class DeploymentTests
         try
         {
             // The variables are substituted here, because the environment is shared with other tests.
-            File.WriteAllText(file, Regex.Replace(Read("node.conf"), @"\$\{\?(\w+)\}", variable =>
-                Regex.Match(compose, $"{variable.Groups[1].Value}: (\\S+)") is { Success: true } set
-                    ? set.Groups[1].Value
-                    : variable.Value));
+            File.WriteAllText(file, Regex.Replace(Read("node.conf"), @"(.*)\$\{\?(\w+)\}.*", line =>
+                Regex.Match(compose, $"{line.Groups[2].Value}: (\\S+)") is { Success: true } set
+                    ? line.Groups[1].Value + set.Groups[1].Value
+                    : ""));
             var config = NodeConfig.Load(file, [Regex.Match(compose, "dynamo.cluster.members=.+").Value]);
             Assert.Equal(("node1", 9001, "0.0.0.0"), (config.Akka.Host, config.Akka.Port, config.Akka.BindHost));
             Assert.Equal(("*", 8000, 3), (config.HttpHost, config.DynamoDbPort, config.Node.Founding.Members.Length));
