@@ -17,9 +17,12 @@ internal static class HistoryFork
     }
 
     /// <summary>Returns whether some node reads from a ring that a commit of the sender's history created.</summary>
-    public static bool IsInUse(MembershipState state) => state.Standings.Any(status =>
-        state.History.Fold().Find(status.Switched)?.Number > 0
-        || state.History.Fold().Find(status.Settled)?.Number > 0);
+    public static bool IsInUse(MembershipState state) => state.Standings.Any(status => Uses(status, state.History));
+
+    /// <summary>Returns whether this node once used the sender's history, but now has none of its commits.</summary>
+    public static bool IsForgotten(NodeId self, MembershipHistory ours, MembershipState state) =>
+        !ours.Commits.Any(state.History.Commits.Contains)
+        && state.Standings.Any(status => status.Node == self && Uses(status, state.History));
 
     /// <summary>Compares a gossiped state with this node's history and rings.</summary>
     public static Verdict Judge(NodeId self, MembershipHistory ours, RingState rings, MembershipState state)
@@ -33,7 +36,8 @@ internal static class HistoryFork
 
         // Several initial members may make their first commits concurrently, or remove one another. But a ring that
         // keeps all of them is used only after each has acknowledged it, and so has merged its own commits into it.
-        if (initial.Nodes.Length > 1 && !(isOursInUse && IsInUse(state) && (KeepsAll(ours) || KeepsAll(theirs))))
+        if (initial.Nodes.Length > 1 && !(isOursInUse && IsInUse(state)
+            && (KeepsAll(ours) || KeepsAll(theirs) || IsForgotten(self, ours, state))))
             return Verdict.None;
 
         // If both clusters have grown, a node that is left over from the later one must not stop the original.
@@ -46,6 +50,9 @@ internal static class HistoryFork
 
         bool KeepsAll(MembershipHistory history) => initial.Nodes.All(history.Fold().Current.HasMember);
     }
+
+    private static bool Uses(Standing status, MembershipHistory history) =>
+        history.Fold().Find(status.Switched)?.Number > 0 || history.Fold().Find(status.Settled)?.Number > 0;
 
     private static Instant StartOf(MembershipHistory history) =>
         history.Commits[0].Changes.Select(static change => change.Origin.At).FirstOrDefault();

@@ -347,7 +347,9 @@ public sealed partial class Membership
                 return false;
         }
 
-        if (History.Commits.IsEmpty && TakesPart(_self) && HistoryFork.IsInUse(state)
+        // Two initial members with empty disks confirm each other's membership, and can then commit on that basis.
+        var isForgotten = HistoryFork.IsForgotten(_self, History, state);
+        if ((History.Commits.IsEmpty || isForgotten) && TakesPart(_self) && HistoryFork.IsInUse(state)
             && !(TakesPart(from) && _fill.IsUnfilled))
         {
             // Any refill so far has covered only the initial members.
@@ -356,7 +358,7 @@ public sealed partial class Membership
         }
 
         // A node that is waiting to be joined, or has lost its disk, cannot confirm that there are no commits.
-        var isAccepted = state.History.Commits.IsEmpty ? TakesPart(from) : AcceptsFrom(from);
+        var isAccepted = state.History.Commits.IsEmpty ? TakesPart(from) : isForgotten || AcceptsFrom(from);
         var hasLearned = (isAccepted && _discovery.OnLearned()) | _founder.OnHistory(from, state.History);
         // WantsReply marks a response to our digest, which proves that the sender receives our queries.
         if (isAccepted && state.WantsReply) hasLearned |= _level.OnResponseWithoutLevel();

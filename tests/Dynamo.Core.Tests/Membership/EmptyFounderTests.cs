@@ -162,6 +162,40 @@ public class EmptyFounderTests
         Assert.IsType<NotReady>(c.Cluster.Get(First, ConsistentCluster.Key));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Two_empty_initial_members_that_have_made_a_commit_recognize_their_cluster(bool usesCommit)
+    {
+        var (cluster, fourth, later) = (new VirtualCluster(4, partitions: 8), new NodeId("n04"), new NodeId("n05"));
+        cluster.Add(later);
+        Assert.Equal("", cluster.Change(fourth, false, new Join(new(later), Origin)));
+        cluster.Run(TimeSpan.FromSeconds(60));
+        cluster.Kill(Third);
+        cluster.Kill(fourth);
+        Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin), new Remove(fourth, Origin)));
+        cluster.Run(TimeSpan.FromSeconds(60));
+        Assert.IsType<Stored>(cluster.Put(later, Plain, "v"));
+
+        cluster.Partition([First, Second], [later]);
+        foreach (var node in (NodeId[])[First, Second]) cluster.Kill(node, wipe: true);
+        foreach (var node in (NodeId[])[First, Second]) cluster.Start(node);
+        cluster.Run(TimeSpan.FromSeconds(5));
+        Assert.Equal("", cluster.Change(First, true, new Remove(Third, Origin)));
+        if (usesCommit) Assert.Equal("", cluster.Change(First, true, new Remove(fourth, Origin)));
+        cluster.Run(TimeSpan.FromSeconds(60));
+        cluster.Heal();
+        cluster.Run(TimeSpan.FromSeconds(60));
+
+        foreach (var node in (NodeId[])[First, Second])
+        {
+            if (usesCommit) Assert.Contains("has diverged", Assert.IsType<NotReady>(cluster.Get(node, Plain)).Message);
+            else Assert.IsType<Found>(cluster.Get(node, Plain));
+        }
+
+        Assert.Equal<NodeId>([First, Second, later], cluster.Machine(later).Ring.Nodes);
+    }
+
     [Fact]
     public void An_empty_or_unjoined_node_does_not_ask_for_an_upgrade()
     {
