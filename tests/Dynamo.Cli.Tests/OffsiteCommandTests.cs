@@ -60,6 +60,11 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         Exits(0, await OnStorage("fetch", "--to", PathOf("fetched")));
         Exits(0, await Copy(PathOf("fetched"), rebuilt, "--type", "default"));
         Assert.Equal("milk", await Read(rebuilt, "carts", "ann"));
+
+        var index = Objects("*").Single(static path => Directory.GetParent(path)!.Name == "images");
+        File.Delete(index);
+        Assert.Contains(Path.GetFileName(index), Exits(1, await OnStorage("verify")).Text);
+        Assert.Contains(Path.GetFileName(index), Exits(1, await OnStorage("fetch", "--to", PathOf("again"))).Error);
     }
 
     [Fact]
@@ -92,7 +97,11 @@ public sealed class OffsiteCommandTests : TableCopyFixture
 
         Exits(0, await Restore(rebuilt));
         Assert.Equal("1=open 2=open 3=open", await States(rebuilt));
-        foreach (var newest in Objects("*-Complete-*")[^2..]) File.Delete(newest);
+
+        // The cluster may have stopped between its last commit and that one's receipt.
+        var newest = Path.GetFileName(Objects("??????????-receipt-*")[^1])[..10];
+        foreach (var commit in Objects("*-Complete-*"))
+            if (string.CompareOrdinal(Path.GetFileName(commit), newest) > 0) File.Delete(commit);
         Assert.Contains("/commits/", Exits(1, await OnStorage("verify")).Text);
         Assert.Contains("/commits/", Exits(1, await Restore(rebuilt)).Error);
     }
@@ -153,7 +162,7 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         Exits(2, await OnStorage("delete", "--timeline", ids[0]));
         Assert.Contains("lacks orders", Exits(1, await OnStorage("delete", "--timeline", ids[0], "--force")).Error);
         Exits(0, await OnStorage("delete", "--timeline", ids[0], "--force", "--abandon-tables"));
-        Assert.Equal([true, true, true, true], Objects("*").Select(path => path.Contains(ids[1])));
+        Assert.Equal([true, true, true, true, true], Objects("*").Select(path => path.Contains(ids[1])));
         Directory.Delete(Location, recursive: true);
         await using var cluster = await StartCluster();
         Assert.Contains(Location, Exits(1, await Run(cluster, "offsite", "start")).Error);

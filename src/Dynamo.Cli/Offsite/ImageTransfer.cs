@@ -38,6 +38,7 @@ internal static class ImageTransfer
         var index = await timeline.Put(
             OffsiteImage.PrefixOf(OffsiteImage.Indexes, begun.Now), TableCodec.Serialize(files));
         await timeline.Get(index);
+        await new OffsiteImage(begun.Now, index).PutReceipt(timeline);
         await node.CallOffsite<bool>("RecordOffsiteImage", cancel, begun);
         return ExitCode.Success;
     }

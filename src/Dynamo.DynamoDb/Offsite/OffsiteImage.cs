@@ -6,12 +6,15 @@ namespace Dynamo.DynamoDb;
 internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
 {
     public const string Indexes = "images/", Chunks = "chunks/";
+    private const string Receipts = "image-receipts/";
     private static readonly TimeSpan MaxUploadTime = TimeSpan.FromDays(3);
 
     public static string PrefixOf(string kind, DateTimeOffset time) => $"{kind}{OffsiteCommit.StampOf(time)}-";
 
-    /// <summary>Returns the complete images, oldest first.</summary>
+    /// <summary>Returns the images that were complete, even if their index is lost, oldest first.</summary>
     public static ValueTask<List<OffsiteImage>> List(Timeline timeline) => timeline.List(Indexes)
+        .Union(timeline.List(Receipts).Select(static name => Indexes + name[Receipts.Length..]))
+        .Order(StringComparer.Ordinal)
         .Select(static name => TimeOf(name) is { } time ? new OffsiteImage(time, name) : null).OfType<OffsiteImage>()
         .ToListAsync();
 
@@ -20,13 +23,17 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
     {
         var images = (await List(timeline).ConfigureAwait(false)).FindAll(image => image.Time <= now);
         var first = images.FindLast(image => images[^1].Time - image.Time >= retention);
-        await foreach (var name in timeline.List(Indexes).Concat(timeline.List(Chunks)).ConfigureAwait(false))
+        var names = timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks));
+        await foreach (var name in names.ConfigureAwait(false))
         {
             var time = TimeOf(name);
             if (time < first?.Time || (now - time > MaxUploadTime && !images.Exists(image => image.Time == time)))
                 await timeline.Delete(name).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Records that the index exists. Otherwise, its loss would look like an unfinished upload.</summary>
+    public Task PutReceipt(Timeline timeline) => timeline.PutEmpty(Receipts + Index[Indexes.Length..]);
 
     public Task<Dictionary<string, List<string>>> ReadFiles(Timeline timeline) =>
         timeline.GetJson<Dictionary<string, List<string>>>(Index);

@@ -13,7 +13,7 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     public const int ObjectBytes = 4 << 20;
 
     private const int Format = 1, Attempts = 3;
-    private const string Markers = "timelines/", Retained = "retained/";
+    private const string Markers = "timelines/", Retained = "retained/", Receipt = "receipt";
 
     public string Id => id;
 
@@ -113,9 +113,10 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
         return commits.FindAll(commit => commit.Round >= first);
     }
 
-    /// <summary>Returns the error if a round's commit is missing although a later round has begun, or null.</summary>
+    /// <summary>Returns the error if a round's commit was uploaded but is missing, or null.</summary>
     public async Task<string?> FindLostCommit(long round) =>
-        await List(GroupOf(round + 1, "manifest")).AnyAsync(cancel).ConfigureAwait(false)
+        await List(GroupOf(round, Receipt)).Concat(List(GroupOf(round + 1, "manifest"))).AnyAsync(cancel)
+            .ConfigureAwait(false)
         && await ListCommits(round).ConfigureAwait(false) is []
             ? Damaged(OffsiteCommit.PrefixOf(round) + "-*", null).Message
             : null;
@@ -128,13 +129,19 @@ internal sealed class Timeline(IObjectStore store, string id, TimelineKey? key, 
     /// <summary>Deletes the commits before a round. One that a paused node uploads again is ignored.</summary>
     public async Task ExpireCommitsBefore(long round)
     {
-        await store.Put($"{id}/{Retained}{round:D10}", default, cancel).ConfigureAwait(false);
+        await PutEmpty($"{Retained}{round:D10}").ConfigureAwait(false);
         await foreach (var name in List(OffsiteCommit.PrefixOf(null)).Concat(List(Retained)).ConfigureAwait(false))
             if (string.CompareOrdinal(name.Split('/')[1], $"{round:D10}") < 0) await Delete(name).ConfigureAwait(false);
     }
 
-    public Task PutCommit(OffsiteCommit commit) =>
-        store.Put($"{id}/{commit.Name()}", Encoding.ASCII.GetBytes(commit.Name()), cancel);
+    public async Task PutCommit(OffsiteCommit commit)
+    {
+        await store.Put($"{id}/{commit.Name()}", Encoding.ASCII.GetBytes(commit.Name()), cancel).ConfigureAwait(false);
+        await PutEmpty(GroupOf(commit.Round, Receipt) + commit.Hash).ConfigureAwait(false);
+    }
+
+    /// <summary>Stores an object that only has a name.</summary>
+    public Task PutEmpty(string name) => Retry(() => store.Put($"{id}/{name}", default, cancel));
 
     /// <inheritdoc cref="Get"/>
     public async Task CheckCommit(OffsiteCommit commit)
