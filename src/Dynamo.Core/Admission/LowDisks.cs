@@ -77,7 +77,7 @@ internal sealed class LowDisks(NodeId self, IDiskReserve? disk)
         ConsistentWriteRequest { Value: not null } write when !IsMarker(write.Key, write.Value) =>
             [(write.Key, write.Capture is not null)],
         BulkWriteRequest bulk => [(bulk.Rows[0].Key, false)],
-        BulkSwapRequest swap => [(swap.Rows[0].Key, false)],
+        BulkSwapRequest swap when swap.Rows.Any(static row => row.Value is not null) => [(swap.Rows[0].Key, false)],
         CommitRequest commit => commit.Actions
             .Where(static action => action.Kind == ActionKind.Put && !IsMarker(action.Key, action.Value))
             .Select(static action => (action.Key, action.Log is not null)),

@@ -25,7 +25,7 @@ internal sealed class EntryWrites(SweepStore store)
     {
         var entries = new EntryWrites(store);
         var swap = new BulkSwapRequest([.. items.Select(item =>
-            (item.Key, item.Old.Version, entries.Add(table, item.Key, item.Old, item.Value)!))]);
+            (item.Key, item.Old.Version, entries.Add(table, item.Key, item.Old, item.Value)))]);
         await entries.Put(call: null).ConfigureAwait(false);
         var isApplied = await store.Execute(swap).ConfigureAwait(false) is Stored;
         await entries.CleanUp(isApplied).ConfigureAwait(false);

@@ -5,6 +5,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class TablePurge(SweepStore store, Catalog catalog)
     : Job("Purging the deleted table with the id", slots: 2)
 {
+    private const int IdlePagesPerStep = 4;
     private static readonly TimeSpan SecondPassAfter = TimeSpan.FromHours(1);
 
     private (long At, TimeSpan Interval) _listed;
@@ -108,27 +109,37 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     // The check lists all tables, so one covers the keys of many reads.
     private async Task<ScanCursor?> DeletePage(DeletedTable table, PartPage part, CancellationToken cancel)
     {
-        List<(Key Key, ReadOnlyMemory<byte> Context)> items = [];
+        List<(Key Key, long Version, ReadOnlyMemory<byte> Context)> items = [];
         ScanCursor? next = part.From;
         while (next is { } from && items.Count <= store.Limits.SmallTableItems)
         {
             var page = await store.Scan(table.Bucket, from, through: part.Last).ConfigureAwait(false);
-            items.AddRange(page.Items.Select(static item => (item.Key, item.Found.Context)));
+            foreach (var (key, found) in page.Items) items.Add((key, ItemRow.Of(found).Version, found.Context));
             if ((next = page.Next) is not null) await part.EndStep().ConfigureAwait(false);
         }
 
         // A copy can bring the id back, and writes the definition before the items. Checking after the reads therefore
         // protects every item that it writes.
         if (items.Count > 0 && !await IsStillDeleted(table).ConfigureAwait(false)) throw new TaskSupersededException();
-        foreach (var step in items.Chunk(store.Limits.PageSize))
+        foreach (var step in items.Chunk(store.Limits.PageSize * (store.AreClientsActive ? 1 : IdlePagesPerStep)))
         {
-            await store.Change(step, item => store.CompareAndSet(item.Key, item.Context, null), cancel)
-                .ConfigureAwait(false);
+            var batches = step.GroupBy(item => store.Node.Ring.PartitionOf(item.Key))
+                .SelectMany(static partition => partition.Chunk(BulkWriteRequest.MaxRows));
+            await SweepStore.ForEach(batches, batch => Delete(batch, cancel), cancel).ConfigureAwait(false);
             if (step.Length < items.Count) await part.EndStep().ConfigureAwait(false);
         }
 
         part.Totals.Items += items.Count;
         return next;
+    }
+
+    private async Task Delete((Key Key, long Version, ReadOnlyMemory<byte> Context)[] batch, CancellationToken cancel)
+    {
+        var swap = new BulkSwapRequest([.. batch.Select(static item => (item.Key, item.Version, (Value?)null))]);
+        if (batch.Length >= store.Limits.MinSwapItems && store.CanSplit
+            && await store.Execute(swap).ConfigureAwait(false) is Stored) return;
+        await store.Change(batch, item => store.CompareAndSet(item.Key, item.Context, null), cancel)
+            .ConfigureAwait(false);
     }
 
     private async Task<bool> IsStillDeleted(DeletedTable table) =>

@@ -211,6 +211,27 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_purge_deletes_many_items_in_a_round_but_not_one_that_has_changed()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(i => Put($"{i}", "red")));
+        await _catalog.Delete(_table.Name);
+        var singles = 0;
+        _before = request =>
+        {
+            if (request is ConsistentWriteRequest write && write.Key.Bucket == _table.Bucket)
+                Interlocked.Increment(ref singles);
+            return Task.FromResult<Outcome?>(null);
+        };
+        BeforeFirst(request => IsWriteOf(request, "7"), () => Put("7", "copied"));
+
+        var deleted = (await _catalog.ListDeleted()).Single(table => table.Id == _table.Id);
+        await new TablePurge(_intercepted, _catalog).Run(deleted, default);
+
+        Assert.InRange(singles, 1, BulkWriteRequest.MaxRows);
+        for (var i = 0; i < 200; i++) Assert.Equal(i == 7, await _store.Read(KeyOf($"{i}")) is not null);
+    }
+
+    [Fact]
     public async Task Passes_over_an_unchanged_table_become_rare()
     {
         var intervals = new List<double>();

@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 internal sealed class InFlightBulkSwap(CoordinatingNode node, RequestOrigin origin, BulkSwapRequest request)
     : InFlightCalls(node, origin, "put", timeout: null)
 {
-    public override int Bytes { get; } = request.Rows.Sum(static row => row.Value.Body.Length);
+    public override int Bytes { get; } = request.Rows.Sum(static row => row.Value?.Body.Length ?? 0);
 
     public override bool IsReadOnly => false;
 
