@@ -1,7 +1,7 @@
 namespace Dynamo.DynamoDb;
 
 /// <summary>The entries that one compare-and-set or transaction needs beforehand, and those that it replaces.</summary>
-/// <remarks>Every write of an item passes through it. So it also wakes a global table's replication.</remarks>
+/// <remarks>Every write of an item passes through it. So it also wakes replication and routine passes.</remarks>
 internal sealed class EntryWrites(SweepStore store)
 {
     private List<(TableDefinition Table, IndexEntry Entry)>? _added;
@@ -39,6 +39,7 @@ internal sealed class EntryWrites(SweepStore store)
     /// <param name="value">The new value with its terms, or null for a delete.</param>
     public Value? Add(TableDefinition table, Key key, ItemRow? old, Value? value)
     {
+        store.WrittenAt[table.Id] = store.Time.GetTimestamp();
         store.Signals.Send(table, ReplicaSignal.Written);
         if (!table.HasBuilds) return value;
         Invariant.Holds(old is { Version: not 0 }, "A write with entries replaces a known version.");

@@ -23,6 +23,9 @@ internal sealed class SweepStore(INodePort node, TimeProvider time)
     /// <summary>The ranges of index entries at whose start a query has met many stale ones.</summary>
     public Backlog<RangeReadRequest> StaleRanges { get; } = new(256);
 
+    /// <summary>The timestamp of this node's latest write of an item, by table id.</summary>
+    public ConcurrentDictionary<string, long> WrittenAt { get; } = [];
+
     public ReplicaSignals Signals => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     public INodePort Node => node;

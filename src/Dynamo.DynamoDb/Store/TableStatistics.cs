@@ -69,6 +69,10 @@ internal sealed class TableStatistics
         foreach (var (id, (count, bytes)) in other._totals) Add(id, bytes, count);
     }
 
+    /// <summary>Returns whether an index has been deleted since the pass, so that items still have its terms.</summary>
+    public bool HasDeletedIndexOf(TableDefinition table) =>
+        _totals.Keys.Any(id => id != TableId && !table.Indexes.Any(index => index.Id == id));
+
     public bool HasSameTotalsAs(TableStatistics other) => _totals.SequenceEqual(other._totals);
 
     public void Write(WireWriter to)

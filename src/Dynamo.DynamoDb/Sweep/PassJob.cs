@@ -7,9 +7,12 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
     : Job(isAwaited ? "Indexing the table" : "Checking the table", slots: isAwaited ? 4 : 2)
 {
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(10), BackfillPoll = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxIdleDelay = TimeSpan.FromDays(7), IdleAfter = 4 * SweepState.MaxInterval;
 
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
+        foreach (var write in service.Store.WrittenAt)
+            if (service.Time.GetElapsedTime(write.Value) > IdleAfter) service.Store.WrittenAt.TryRemove(write);
         if (poll.Tables.Count == 0) return [];
         var (generation, conversion) = (await poll.Generation().ConfigureAwait(false), new IndexConversion(service));
         var states = await poll.States().ConfigureAwait(false);
@@ -34,9 +37,18 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
         var isConverting = id == table.Id && table.Builds.Any(static build => build.State == BuildState.Filling);
         if (isConverting != isAwaited) return false;
 
+        var isLarge = state.Statistics.ItemCount > service.Store.Limits.SmallTableItems;
+        if (isLarge && !isAwaited && MayWait(table, state)) return false;
+
         // One node has the first turn at a small table's routine pass, or all would compete for each claim.
-        var hasTurn = state.Statistics.ItemCount > service.Store.Limits.SmallTableItems || PartWorkers.RankOf(
+        var hasTurn = isLarge || PartWorkers.RankOf(
             service.Node, service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, id))) == 0;
         return state.IsDue(service.Time.GetUtcNow() - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
     }
+
+    // The nodes that have written to the table run its pass. The limit covers the writes of those that have restarted.
+    private bool MayWait(TableDefinition table, SweepState state) =>
+        state.Interval >= SweepState.MaxInterval && !service.Store.WrittenAt.ContainsKey(table.Id)
+        && !state.Statistics.HasDeletedIndexOf(table)
+        && (service.Time.GetUtcNow() - state.DueAt).Duration() < MaxIdleDelay;
 }

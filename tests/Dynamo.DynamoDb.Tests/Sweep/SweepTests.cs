@@ -247,6 +247,33 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_large_table_without_writes_gets_a_pass_only_once_a_week()
+    {
+        await Task.WhenAll(Put("a", "red"), Put("b", "red"));
+        await Pass();
+        var state = await _store.ReadState(_table.Id);
+        await _store.WriteState(_table.Id, state with { Interval = SweepState.MaxInterval });
+        var service = new DynamoDbService(_store.Node, _time, NullLogger.Instance, DefaultLimit);
+        service.Store.Limits = new SweepLimits(SmallTableItems: 1);
+
+        Assert.False(await IsDueAfter(days: 1));
+        var row = ItemRow.Of((await _store.Read(KeyOf("a")))!);
+        Assert.True(await EntryWrites.Replace(service.Store, _table, KeyOf("a"), row, value: null));
+        Assert.True(await IsDueAfter(days: 0));
+        service.Store.WrittenAt.Clear();
+        Assert.False(await IsDueAfter(days: 5));
+        Assert.True(await IsDueAfter(days: 2));
+
+        async Task<bool> IsDueAfter(int days)
+        {
+            _time.Skip(TimeSpan.FromDays(days));
+            var poll = new JobPoll(_catalog, default);
+            await poll.Begin(isWoken: false);
+            return (await new PassJob(service, isAwaited: false).Due(poll))!.Any(step => step.Id == _table.Id);
+        }
+    }
+
+    [Fact]
     public async Task Only_items_that_have_expired_by_the_clusters_clock_are_deleted()
     {
         await EnableTimeToLive();
