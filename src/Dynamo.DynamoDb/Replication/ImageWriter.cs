@@ -6,8 +6,9 @@ namespace Dynamo.DynamoDb;
 /// <summary>Stores the images from a peer that beat the local versions.</summary>
 internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor cursor)
 {
-    // Each chunk has 16 requests in flight. Admission control would shed some of many more.
-    private const int MinChunkSize = 16, ChunkSize = 128, ParallelChunks = 2;
+    // Each chunk has 16 requests in flight. Clients would queue behind more, which otherwise make larger batches.
+    private const int MinChunkSize = 16, ChunkSize = 128, ChunksBesideClients = 2, ChunksAlone = 6, MaxThrottles = 8;
+    private static readonly TimeSpan ThrottleDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentQueue<ReadOnlyMemory<byte>> _rejected = [];
     private Stamp _mergedSettings;
@@ -26,11 +27,12 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
         if (!batch.Images.IsEmpty) await MergeSettings(batch.SettingsVersion).ConfigureAwait(false);
 
         // Shards seldom divide evenly among the nodes, and a node with two must apply twice as much to keep up.
-        var parallel = cursor.Shards is { Length: > 1 } ? 2 * ParallelChunks : ParallelChunks;
+        var parallel = (cursor.Shards is { Length: > 1 } ? 2 : 1)
+            * (local.Store.AreClientsActive ? ChunksBesideClients : ChunksAlone);
         foreach (var images in batch.Images.Chunk(ChunkSize * parallel))
         {
             var chunks = images.Chunk(Math.Max(MinChunkSize, (images.Length + parallel - 1) / parallel));
-            var results = await Task.WhenAll(chunks.Select(chunk => Apply(chunk, cancel))).ConfigureAwait(false);
+            var results = await Task.WhenAll(chunks.Select(chunk => Persist(chunk, cancel))).ConfigureAwait(false);
             if (results.Contains(false)) return false;
         }
 
@@ -48,6 +50,22 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
         _mergedSettings = version;
     }
 
+    // A failed step would pause all chunks, and fetch them again.
+    private async Task<bool> Persist(ItemImage[] images, CancellationToken cancel)
+    {
+        for (var throttles = 1; ; throttles++)
+        {
+            try
+            {
+                return await Apply(images, cancel).ConfigureAwait(false);
+            }
+            catch (ApiException error) when (error.Code == "ThrottlingException" && throttles < MaxThrottles)
+            {
+                await Task.Delay(throttles * ThrottleDelay, local.Service.Time, cancel).ConfigureAwait(false);
+            }
+        }
+    }
+
     private async Task<bool> Apply(ItemImage[] images, CancellationToken cancel)
     {
         var table = await local.Get().ConfigureAwait(false);
@@ -56,6 +74,7 @@ internal sealed class ImageWriter(LocalReplica local, Replica peer, StoredCursor
             ConcurrentQueue<(ItemImage Image, ItemRow Row)> newer = [];
             await SweepStore.ForEach(images, async image =>
             {
+                local.Service.Node.TableMailbox()?.Clients.OnSweepRequest();
                 var row = await local.Service.Items.ReadRow(KeyOf(table, image), SweepStore.Timeout, isExact: true)
                     .ConfigureAwait(false);
                 if (image.Stamp().Beats(row.Stamp)) newer.Enqueue((image, row));
