@@ -9,6 +9,8 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
     private static readonly TimeSpan OverdueAfter = TimeSpan.FromSeconds(10), BackfillPoll = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxIdleDelay = TimeSpan.FromDays(7), IdleAfter = 4 * SweepState.MaxInterval;
 
+    private DateTimeOffset Now => service.Time.GetUtcNow();
+
     public override async ValueTask<IEnumerable<JobStep>?> Due(JobPoll poll)
     {
         foreach (var write in service.Store.WrittenAt)
@@ -19,13 +21,19 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
         if (poll.Tables.Exists(static table => table.Indexes.Any(static index => index.IsBackfilling)))
             poll.Next = BackfillPoll;
 
+        // A pass that another node has begun is joined, and finished if that node fails.
+        var hasWaiting = !isAwaited && states.Values.Any(state => IsRare(state) && state.IsDue(Now));
+        var tasks = hasWaiting ? await service.Store.List(StoredTask.Tasks).ConfigureAwait(false) : [];
+        var begun = tasks.Select(static task => System.Text.Encoding.UTF8.GetString(task.Key.SortKey)).ToHashSet();
+
         // A new build would make the pass over the items begin again.
         return
             from table in poll.Serving
             from index in table.Indexes.Where(static index => index.Build?.State == BuildState.Ready).Prepend(null)
             where index is not null || !conversion.IsPending(table, generation)
             let id = index?.Build!.BucketId ?? table.Id
-            where IsDue(table, id, states.GetValueOrDefault(id, SweepState.Initial), poll)
+            let state = states.GetValueOrDefault(id, SweepState.Initial)
+            where IsDue(table, id, state, poll) && (isAwaited || begun.Contains(id) || !MayWait(table, state))
             let pass = new TablePass(service.Store, service.Catalog) { Tables = poll.Tables.Count, EntriesOf = index }
             select JobStep.Of(
                 isAwaited ? TaskKinds.Backfill : TaskKinds.Check, id, table.Name, () => pass.Run(table, poll.Cancel));
@@ -37,18 +45,18 @@ internal sealed class PassJob(DynamoDbService service, bool isAwaited)
         var isConverting = id == table.Id && table.Builds.Any(static build => build.State == BuildState.Filling);
         if (isConverting != isAwaited) return false;
 
-        var isLarge = state.Statistics.ItemCount > service.Store.Limits.SmallTableItems;
-        if (isLarge && !isAwaited && MayWait(table, state)) return false;
-
         // One node has the first turn at a small table's routine pass, or all would compete for each claim.
-        var hasTurn = isLarge || PartWorkers.RankOf(
+        var hasTurn = IsLarge(state) || PartWorkers.RankOf(
             service.Node, service.Node.Ring.PartitionOf(SweepStore.ClaimKey(TablePass.Name, id))) == 0;
-        return state.IsDue(service.Time.GetUtcNow() - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
+        return state.IsDue(Now - (hasTurn ? TimeSpan.Zero : OverdueAfter * poll.Factor));
     }
 
-    // The nodes that have written to the table run its pass. The limit covers the writes of those that have restarted.
+    private bool IsLarge(SweepState state) => state.Statistics.ItemCount > service.Store.Limits.SmallTableItems;
+
+    private bool IsRare(SweepState state) => IsLarge(state) && state.Interval >= SweepState.MaxInterval;
+
+    // The nodes that have written to the table begin its pass. The limit covers those that have restarted.
     private bool MayWait(TableDefinition table, SweepState state) =>
-        state.Interval >= SweepState.MaxInterval && !service.Store.WrittenAt.ContainsKey(table.Id)
-        && !state.Statistics.HasDeletedIndexOf(table)
-        && (service.Time.GetUtcNow() - state.DueAt).Duration() < MaxIdleDelay;
+        IsRare(state) && !service.Store.WrittenAt.ContainsKey(table.Id) && !state.Statistics.HasDeletedIndexOf(table)
+        && (Now - state.DueAt).Duration() < MaxIdleDelay;
 }

@@ -136,10 +136,14 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     private async Task Delete((Key Key, long Version, ReadOnlyMemory<byte> Context)[] batch, CancellationToken cancel)
     {
         var swap = new BulkSwapRequest([.. batch.Select(static item => (item.Key, item.Version, (Value?)null))]);
-        if (batch.Length >= store.Limits.MinSwapItems && store.CanSplit
-            && await store.Execute(swap).ConfigureAwait(false) is Stored) return;
+        var isDone = false;
+        if (batch.Length >= store.Limits.MinSwapItems && store.CanSplit)
+            await (store.AreClientsActive ? store.Swaps.Run(Swap, cancel) : Swap()).ConfigureAwait(false);
+        if (isDone) return;
         await store.Change(batch, item => store.CompareAndSet(item.Key, item.Context, null), cancel)
             .ConfigureAwait(false);
+
+        async Task Swap() => isDone = await store.Execute(swap).ConfigureAwait(false) is Stored;
     }
 
     private async Task<bool> IsStillDeleted(DeletedTable table) =>

@@ -261,13 +261,17 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         Assert.True(await EntryWrites.Replace(service.Store, _table, KeyOf("a"), row, value: null));
         Assert.True(await IsDueAfter(days: 0));
         service.Store.WrittenAt.Clear();
+        var task = new StoredTask(_store, _table.Id);
+        var begun = await task.Write(new TaskState(TaskKinds.Check, _table.Name, TablePass.Name));
+        Assert.True(await IsDueAfter(days: 0));
+        await task.End(begun, default);
         Assert.False(await IsDueAfter(days: 5));
         Assert.True(await IsDueAfter(days: 2));
 
         async Task<bool> IsDueAfter(int days)
         {
             _time.Skip(TimeSpan.FromDays(days));
-            var poll = new JobPoll(_catalog, default);
+            var poll = new JobPoll(service.Catalog, default);
             await poll.Begin(isWoken: false);
             return (await new PassJob(service, isAwaited: false).Due(poll))!.Any(step => step.Id == _table.Id);
         }
