@@ -77,8 +77,15 @@ public sealed class OffsiteTests(ITestOutputHelper output)
         var timeline = await Service.Offsite.Open((await _operator.Start()).Timeline!, default);
         DateTimeOffset[] days = [.. Enumerable.Range(1, 3).Select(static day => DateTimeOffset.UnixEpoch.AddDays(day))];
         foreach (var day in days)
-            foreach (var kind in (string[])[OffsiteImage.Chunks, OffsiteImage.Indexes])
-                await timeline.Put(OffsiteImage.PrefixOf(kind, day), "{}"u8.ToArray());
+        {
+            await timeline.Put(OffsiteImage.PrefixOf(OffsiteImage.Chunks, day), "{}"u8.ToArray());
+            var index = await timeline.Put(OffsiteImage.PrefixOf(OffsiteImage.Indexes, day), "{}"u8.ToArray());
+            await new OffsiteImage(day, index).PutReceipt(timeline);
+        }
+
+        // An image whose index is lost does not make the others expire.
+        var lost = days[^1].AddDays(9);
+        await new OffsiteImage(lost, OffsiteImage.PrefixOf(OffsiteImage.Indexes, lost)).PutReceipt(timeline);
         await _cluster.Delay(4 * Minute);
         Assert.Equal(days[1..], (await OffsiteImage.List(timeline)).Select(static image => image.Time));
         Assert.Equal(2, await timeline.List(OffsiteImage.Chunks).CountAsync());

@@ -6,7 +6,7 @@ namespace Dynamo.DynamoDb;
 internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
 {
     public const string Indexes = "images/", Chunks = "chunks/";
-    private const string Receipts = "image-receipts/";
+    private const string Receipts = "receipts/";
     private static readonly TimeSpan MaxUploadTime = TimeSpan.FromDays(3);
 
     public static string PrefixOf(string kind, DateTimeOffset time) => $"{kind}{OffsiteCommit.StampOf(time)}-";
@@ -22,6 +22,8 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
     public static async Task Expire(Timeline timeline, TimeSpan retention, DateTimeOffset now)
     {
         var images = (await List(timeline).ConfigureAwait(false)).FindAll(image => image.Time <= now);
+        var indexes = await timeline.List(Indexes).ToHashSetAsync().ConfigureAwait(false);
+        images.RemoveAll(image => !indexes.Contains(image.Index));
         var first = images.FindLast(image => images[^1].Time - image.Time >= retention);
         var names = timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks));
         await foreach (var name in names.ConfigureAwait(false))
