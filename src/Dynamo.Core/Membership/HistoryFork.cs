@@ -19,10 +19,15 @@ internal static class HistoryFork
     /// <summary>Returns whether some node reads from a ring that a commit of the sender's history created.</summary>
     public static bool IsInUse(MembershipState state) => state.Standings.Any(status => Uses(status, state.History));
 
-    /// <summary>Returns whether this node once used the sender's history, but now has none of its commits.</summary>
-    public static bool IsForgotten(NodeId self, MembershipHistory ours, MembershipState state) =>
-        !ours.Commits.Any(state.History.Commits.Contains)
-        && state.Standings.Any(status => status.Node == self && Uses(status, state.History));
+    /// <summary>Returns whether a node that has used a history now has none of its commits.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="own">Its current history.</param>
+    /// <param name="other">Another node's history.</param>
+    /// <param name="statuses">The statuses that the other node knows.</param>
+    public static bool HasForgotten(
+        NodeId node, MembershipHistory own, MembershipHistory other, IEnumerable<Standing> statuses) =>
+        !own.Commits.IsEmpty && !own.Commits.Any(other.Commits.Contains)
+        && statuses.Any(status => status.Node == node && Uses(status, other));
 
     /// <summary>Compares a gossiped state with this node's history and rings.</summary>
     public static Verdict Judge(NodeId self, MembershipHistory ours, RingState rings, MembershipState state)
@@ -37,7 +42,7 @@ internal static class HistoryFork
         // Several initial members may make their first commits concurrently, or remove one another. But a ring that
         // keeps all of them is used only after each has acknowledged it, and so has merged its own commits into it.
         if (initial.Nodes.Length > 1 && !(isOursInUse && IsInUse(state)
-            && (KeepsAll(ours) || KeepsAll(theirs) || IsForgotten(self, ours, state))))
+            && (KeepsAll(ours) || KeepsAll(theirs) || HasForgotten(self, ours, theirs, state.Standings))))
             return Verdict.None;
 
         // If both clusters have grown, a node that is left over from the later one must not stop the original.

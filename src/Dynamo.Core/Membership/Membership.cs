@@ -342,14 +342,18 @@ public sealed partial class Membership
             case HistoryFork.Verdict.SelfDiverged:
                 _founder.MarkDiverged(effects);
                 return Advance(effects);
+            // Two initial members with empty disks confirm each other, and can then commit on that basis.
+            case HistoryFork.Verdict.None when HistoryFork.HasForgotten(_self, History, state.History, state.Standings):
+                History = MembershipHistory.Of(History.Founding);
+                State = ComputeState();
+                break;
+            case HistoryFork.Verdict.None when HistoryFork.HasForgotten(from, state.History, History, Standings):
             case HistoryFork.Verdict.SenderDiverged:
                 if (state.WantsReply) effects.Send(from, StateMessage(wantsReply: false, withRing: true));
                 return false;
         }
 
-        // Two initial members with empty disks confirm each other's membership, and can then commit on that basis.
-        var isForgotten = HistoryFork.IsForgotten(_self, History, state);
-        if ((History.Commits.IsEmpty || isForgotten) && TakesPart(_self) && HistoryFork.IsInUse(state)
+        if (History.Commits.IsEmpty && TakesPart(_self) && HistoryFork.IsInUse(state)
             && !(TakesPart(from) && _fill.IsUnfilled))
         {
             // Any refill so far has covered only the initial members.
@@ -358,7 +362,7 @@ public sealed partial class Membership
         }
 
         // A node that is waiting to be joined, or has lost its disk, cannot confirm that there are no commits.
-        var isAccepted = state.History.Commits.IsEmpty ? TakesPart(from) : isForgotten || AcceptsFrom(from);
+        var isAccepted = state.History.Commits.IsEmpty ? TakesPart(from) : AcceptsFrom(from);
         var hasLearned = (isAccepted && _discovery.OnLearned()) | _founder.OnHistory(from, state.History);
         // WantsReply marks a response to our digest, which proves that the sender receives our queries.
         if (isAccepted && state.WantsReply) hasLearned |= _level.OnResponseWithoutLevel();

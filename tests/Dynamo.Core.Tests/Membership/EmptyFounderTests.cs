@@ -197,6 +197,29 @@ public class EmptyFounderTests
     }
 
     [Fact]
+    public void A_commit_of_two_empty_initial_members_does_not_change_their_cluster()
+    {
+        var (cluster, later) = (new VirtualCluster(3, partitions: 8), new NodeId("n04"));
+        cluster.Add(later);
+        Assert.Equal("", cluster.Change(First, false, new Join(new(later), Origin)));
+        cluster.Run(TimeSpan.FromSeconds(60));
+        cluster.Partition([First, Second], [Third, later]);
+        foreach (var node in (NodeId[])[First, Second]) cluster.Kill(node, wipe: true);
+        foreach (var node in (NodeId[])[First, Second]) cluster.Start(node);
+        cluster.Run(TimeSpan.FromSeconds(5));
+        cluster.Kill(First);
+        Assert.Equal("", cluster.Change(Second, true, new Remove(Third, Origin)));
+
+        cluster.Heal();
+        cluster.Run(TimeSpan.FromSeconds(30));
+        cluster.Start(First);
+        cluster.Run(TimeSpan.FromSeconds(30));
+
+        NodeId[] members = [First, Second, Third, later];
+        Assert.All(members, node => Assert.Equal(members, cluster.Machine(node).Ring.Nodes));
+    }
+
+    [Fact]
     public void An_empty_or_unjoined_node_does_not_ask_for_an_upgrade()
     {
         var (c, unjoined) = (new ConsistentCluster(), new NodeId("n04"));
