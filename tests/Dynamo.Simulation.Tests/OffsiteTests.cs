@@ -87,7 +87,7 @@ public sealed class OffsiteTests(ITestOutputHelper output)
         var lost = days[^1].AddDays(9);
         await new OffsiteImage(lost, OffsiteImage.PrefixOf(OffsiteImage.Indexes, lost)).PutReceipt(timeline);
         await _cluster.Delay(4 * Minute);
-        Assert.Equal(days[1..], (await OffsiteImage.List(timeline)).Select(static image => image.Time));
+        Assert.Equal([.. days[1..], lost], (await OffsiteImage.List(timeline)).Select(static image => image.Time));
         Assert.Equal(2, await timeline.List(OffsiteImage.Chunks).CountAsync());
     });
 

@@ -23,8 +23,8 @@ internal sealed record OffsiteImage(DateTimeOffset Time, string Index)
     {
         var images = (await List(timeline).ConfigureAwait(false)).FindAll(image => image.Time <= now);
         var indexes = await timeline.List(Indexes).ToHashSetAsync().ConfigureAwait(false);
-        images.RemoveAll(image => !indexes.Contains(image.Index));
-        var first = images.FindLast(image => images[^1].Time - image.Time >= retention);
+        var whole = images.FindAll(image => indexes.Contains(image.Index));
+        var first = whole.FindLast(image => whole[^1].Time - image.Time >= retention);
         var names = timeline.List(Receipts).Concat(timeline.List(Indexes)).Concat(timeline.List(Chunks));
         await foreach (var name in names.ConfigureAwait(false))
         {

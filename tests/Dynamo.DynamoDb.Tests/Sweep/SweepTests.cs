@@ -255,6 +255,8 @@ public sealed class SweepTests : IClassFixture<SweptNode>, IAsyncLifetime
         await _store.WriteState(_table.Id, state with { Interval = SweepState.MaxInterval });
         var service = new DynamoDbService(_store.Node, _time, NullLogger.Instance, DefaultLimit);
         service.Store.Limits = new SweepLimits(SmallTableItems: 1);
+        var generation = await service.Catalog.Losses.TryGetGeneration();
+        await _catalog.TryChange(_table, table => table with { IndexedIn = generation });
 
         Assert.False(await IsDueAfter(days: 1));
         var row = ItemRow.Of((await _store.Read(KeyOf("a")))!);
