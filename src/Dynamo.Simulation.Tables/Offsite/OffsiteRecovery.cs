@@ -48,7 +48,7 @@ internal sealed class OffsiteRecovery(
     private string Damage(Timeline timeline, OffsiteCommit commit)
     {
         var (first, last) = ($"{timeline.Id}/data/", $"{timeline.Id}/{commit.Manifest()}");
-        var key = cluster.Pick([.. bucket.Objects.Keys
+        var key = cluster.Pick([.. bucket.Objects.Keys.Where(key => bucket.Objects[key].Content.Length > 0)
             .Where(key => string.CompareOrdinal(key, first) > 0 && string.CompareOrdinal(key, last) <= 0)]);
         if (cluster.Random.Chance(0.5)) bucket.Objects.Remove(key);
         else bucket.Objects[key].Content[^1] ^= 1;
