@@ -48,6 +48,9 @@ public sealed partial record NodeReading
     /// <summary>The number of partitions of consistent types whose voters are changing, or need to.</summary>
     internal int GroupsUnsettled { get; init; }
 
+    /// <summary>The unfinished transfers to this node.</summary>
+    internal ImmutableArray<TransferReading> Transfers { get; init; } = [];
+
     /// <inheritdoc cref="NodeCounters.InvariantViolations"/>
     internal int InvariantViolations { get; init; }
 

@@ -29,6 +29,7 @@ public sealed class NodeTelemetry : IDisposable
     private readonly RequestTraces _traces;
     private readonly EventWatch _events;
     private readonly TrafficHistory _traffic;
+    private readonly TransferMeter _transfers;
     private readonly DynamoDbCalls _dynamoDbCalls;
     private readonly ConcurrentDictionary<string, CertificateExpiry> _certificates = new();
     private volatile ClusterView? _view;
@@ -48,6 +49,7 @@ public sealed class NodeTelemetry : IDisposable
         _traces = new RequestTraces(Cluster, Node, options.TraceKeys);
         _events = new EventWatch(Node, Say, options.Time);
         _traffic = new TrafficHistory(options.Time, ReadRequestTimes);
+        _transfers = new TransferMeter(options.Time);
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
         Tables = new TableDirectory(options.Time, _dynamoDbCalls);
         Audit = new AuditLog(Node, options.Time, Say);
@@ -111,6 +113,12 @@ public sealed class NodeTelemetry : IDisposable
         if (observation is Observation.ReplicaWritten)
         {
             Interlocked.Increment(ref _replicaWrites);
+            return;
+        }
+
+        if (observation is Observation.TransferProgress progress)
+        {
+            lock (_lock) _transfers.Add(progress);
             return;
         }
 
@@ -217,6 +225,7 @@ public sealed class NodeTelemetry : IDisposable
                 BytesRead = requests.BytesRead,
                 BytesWritten = requests.BytesWritten,
                 TransfersLeft = _counters.TransfersLeft,
+                Transfers = _transfers.Read(),
                 GroupsUnsettled = _counters.GroupsUnsettled,
                 InvariantViolations = _counters.InvariantViolations,
                 Transactions = _counters.Transactions,

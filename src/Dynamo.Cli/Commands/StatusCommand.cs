@@ -128,6 +128,7 @@ internal static class StatusCommand
         foreach (var row in rows.Where(r => r.Error is not null && r.Member.Reachable))
             terminal.Error.WriteLine($"{row.Member.Name}: {row.Error}");
         foreach (var note in StatusActions.Notes(cluster)) terminal.Text.WriteLine(note);
+        foreach (var note in TransferNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         foreach (var note in RollbackNotes.Of(rows.Select(static row => row.Report))) terminal.Text.WriteLine(note);
         if (TransactionNotes.Summary([.. rows.Select(static row => row.Report)]) is { } transactions)
             terminal.Text.WriteLine(transactions);

@@ -18,6 +18,9 @@ internal abstract class ConsensusTask(ConsensusNode node)
     /// <summary>The subject of the step that created the task.</summary>
     public StepScope Scope { get; } = node.Scope;
 
+    /// <summary>Whether the <see cref="BackgroundBudget"/> paces the next page by bytes instead of by time.</summary>
+    public virtual bool IsTransfer => false;
+
     protected ConsensusNode Node { get; } = node;
 
     public void RunTimer()

@@ -100,6 +100,14 @@ internal static class AdminEndpoints
             json.WriteNumber("pending_keys", reading.Unpublished.Keys);
             json.WriteNumber("lag_seconds", reading.Unpublished.Lag.TotalSeconds);
             json.WriteEndObject();
+            json.WriteObjects("transfers", reading.Transfers, transfer =>
+            {
+                json.WriteString("kind", transfer.Name);
+                json.WriteNumber("bytes", transfer.Bytes);
+                json.WriteNumber("bytes_per_second", transfer.BytesPerSecond);
+                if (transfer.TotalBytes is { } total) json.WriteNumber("total_bytes", total);
+                if (transfer.SecondsLeft is { } seconds) json.WriteNumber("seconds_left", seconds);
+            });
             json.WriteObjects("certificates", reading.Certificates, certificate =>
             {
                 json.WriteString("listener", certificate.Listener);

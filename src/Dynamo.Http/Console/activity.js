@@ -1,10 +1,14 @@
 // The activity panels of this node: hints, transfers, anti-entropy and storage.
 import { $, announce, bar, h, show } from "./dom.js";
 import { post } from "./api.js";
-import { bytes, count, plural } from "./format.js";
+import { bytes, count, duration, plural } from "./format.js";
 import { named } from "./palette.js";
 
 let peakTransfers = 0;
+
+const transferNames = {
+  consistent: "Tables and consistent buckets", buckets: "Ordinary buckets", missed_writes: "Missed writes",
+};
 
 export function drawConvergence(cluster, node, stats, repair, refresh) {
   const hints = Object.entries(node.hints).filter(([, n]) => n > 0);
@@ -18,8 +22,10 @@ export function drawConvergence(cluster, node, stats, repair, refresh) {
       : h("ul", { class: "bars" }, hints.map(([owner, n]) => h("li", { "data-key": owner },
         named(owner), bar(n, maxHints), h("b", null, count(n))))),
     h("h4", null, "Transfers"),
+    node.transfers.map(transferProgress),
     left === 0
-      ? h("p", { class: "quiet" }, cluster.membership?.next ? "This node has received all of its new partitions." : "None: the ring is settled.")
+      ? node.transfers.length === 0 && h("p", { class: "quiet" },
+        cluster.membership?.next ? "This node has received all of its new partitions." : "None: the ring is settled.")
       : h("div", { class: "progress" },
         h("progress", { max: peakTransfers, value: peakTransfers - left, "aria-label": "Transfers to this node" }),
         h("span", null, `${plural(left, "exchange")} left of ${count(peakTransfers)}`))),
@@ -30,6 +36,13 @@ export function drawConvergence(cluster, node, stats, repair, refresh) {
       fact("Failed", count(repair.failed)), fact("Keys repaired", count(repair.keys_repaired)),
       fact("Read repairs", count(stats.read_repairs_total ?? 0)), fact("Hints delivered", count(stats.hints_delivered_total ?? 0))),
     repair && repairControls(repair, refresh)));
+}
+
+function transferProgress({ kind, bytes: received, total_bytes: total, bytes_per_second: rate, seconds_left: left }) {
+  const size = total ? `${bytes(received)} of about ${bytes(total)}` : bytes(received);
+  return h("div", { class: "progress", "data-key": kind },
+    total && h("progress", { max: total, value: received, "aria-label": transferNames[kind] }),
+    h("span", null, `${transferNames[kind]}: ${size} at ${bytes(rate)}/s${left ? `, about ${duration(left)} left` : ""}`));
 }
 
 function repairControls(repair, refresh) {

@@ -1,9 +1,10 @@
 namespace Dynamo.Core;
 
-/// <summary>The share of a voter's time that copying, serving, comparing and removing pages of rows may take.</summary>
+/// <summary>Decides when a voter may copy, serve, compare or remove a page of rows.</summary>
 /// <remarks>
-/// Votes wait behind that work in the mailbox and in the store. While the node has clients, pages therefore run one at
-/// a time, and each is followed by a pause in proportion to the time that it took. An idle node does not pause.
+/// Votes wait behind that work in the mailbox and in the store. The pages of transfers are limited by their byte rate
+/// and by the store. While the node has clients, other pages run one at a time, and each is followed by a pause in
+/// proportion to the time that it took.
 /// No task holds a turn while it waits for another node, so the budgets of two nodes cannot deadlock.
 /// Source: DeCandia et al., Dynamo (SOSP 2007), section 6.5.
 /// </remarks>
@@ -12,16 +13,23 @@ internal sealed class BackgroundBudget : ConsensusTask
     // A compared page is read by the other voters too.
     private const int ComparisonWeight = 3, ReplicaTimeoutsAfterCopy = 20;
 
+    // One page is committed while the next waits. More would only delay votes.
+    private const int MaxUnwrittenPages = 2;
+
+    // A page of keys and ballots costs about an eighth of one with records.
+    private const int KeysPerRecord = 8;
+
     private static readonly TimeSpan MinCost = TimeSpan.FromMicroseconds(250);
 
     // The work of a prepare and an accept on all voters together.
     private static readonly TimeSpan RoundCost = TimeSpan.FromMilliseconds(1);
 
-    private readonly List<ConsensusTask> _waiting = [], _waitingComparisons = [];
+    private readonly List<ConsensusTask> _waiting = [], _waitingComparisons = [], _waitingTransfers = [];
     private readonly BackgroundPace _pace;
     private ConsensusTask? _running;
     private Instant _pausedUntil, _comparisonsPausedUntil;
     private VoterLoad? _reported;
+    private int _unwrittenPages;
 
     public BackgroundBudget(ConsensusNode node)
         : base(node)
@@ -38,6 +46,13 @@ internal sealed class BackgroundBudget : ConsensusTask
     private Instant NextTurn => _waiting.Count > 0 ? _pausedUntil
         : _waitingComparisons.Count > 0 ? Later(_pausedUntil, _comparisonsPausedUntil)
         : Instant.Never;
+
+    private Instant TransfersResumeAt => _unwrittenPages < MaxUnwrittenPages ? Transfers.Next : Instant.Never;
+
+    private Instant NextTransferTurn => _waitingTransfers.Count > 0 ? TransfersResumeAt : Instant.Never;
+
+    /// <summary>Accounts for a transfer's page of keys and ballots.</summary>
+    public void ChargeKeys() => Transfers.Charge(GroupRows.PageSize / KeysPerRecord, bytes: 0, Node.Now);
 
     /// <summary>Postpones comparisons, which would otherwise fill every gap between the pages of a copy.</summary>
     public void OnPageCopied() =>
@@ -61,9 +76,10 @@ internal sealed class BackgroundBudget : ConsensusTask
         if (task == _running) return true;
 
         // Comparisons come last, because requests are more costly while a copy is unfinished.
-        var queue = task is VoterComparison ? _waitingComparisons : _waiting;
+        var queue = task.IsTransfer ? _waitingTransfers : task is VoterComparison ? _waitingComparisons : _waiting;
         if (queue.Contains(task)) return false;
-        if (Node.BackgroundShare() >= 1) return true;
+        if (task.IsTransfer ? queue.Count == 0 && Node.Now >= TransfersResumeAt : Node.BackgroundShare() >= 1)
+            return true;
         queue.Add(task);
         Review();
         return false;
@@ -72,7 +88,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>Ends a task's wait, if it has one.</summary>
     public void Cancel(ConsensusTask task)
     {
-        if (!_waiting.Remove(task)) _waitingComparisons.Remove(task);
+        if (!_waiting.Remove(task) && !_waitingTransfers.Remove(task)) _waitingComparisons.Remove(task);
     }
 
     /// <summary>Extends the pause for work that began at the given monotonic time.</summary>
@@ -100,17 +116,29 @@ internal sealed class BackgroundBudget : ConsensusTask
         });
     }
 
+    /// <summary>Writes a transfer's page. Transfers wait while too many of these are not durable.</summary>
+    public void WriteTransferred(IReadOnlyList<StoreChange> changes)
+    {
+        _unwrittenPages++;
+        Node.Write(changes, () =>
+        {
+            _unwrittenPages--;
+            Review();
+        });
+    }
+
     /// <summary>Reports a change of the share to the node's other background work, and sets the timer.</summary>
     public void Review()
     {
         if (!IsPaceReported) Node.Send(Node.Self, _reported = new VoterLoad(_pace.Share, _pace.TransferRate));
-        WakeAt(Instant.Min(_pace.Deadline, Later(NextTurn, Node.Now)));
+        WakeAt(Instant.Min(_pace.Deadline, Later(Instant.Min(NextTurn, NextTransferTurn), Node.Now)));
     }
 
     public override void OnTimer()
     {
         _pace.OnTime(Node.Now);
         if (Node.Now >= NextTurn) Resume((_waiting.Count > 0 ? _waiting : _waitingComparisons)[0]);
+        else if (Node.Now >= NextTransferTurn) Resume(_waitingTransfers[0]);
         else Review();
     }
 
@@ -133,9 +161,10 @@ internal sealed class BackgroundBudget : ConsensusTask
     private void Run(ConsensusTask task)
     {
         var startedAt = Node.MonotonicTime();
+        var isTransfer = task.IsTransfer;
         Cancel(task);
         _running = task;
         task.RunTimer();
-        Charge(startedAt);
+        if (!isTransfer) Charge(startedAt);
     }
 }

@@ -85,6 +85,13 @@ internal sealed class ConsensusGroup
     public bool IsSettled =>
         Role == GroupRole.None ? !Owners.Contains(_node.Self) : IsServing && !Reconfigurer.IsNeeded;
 
+    /// <summary>Whether the node is an owner that has yet to copy the group, instead of only comparing it.</summary>
+    public bool AwaitsRows =>
+        Role != GroupRole.Active && !(Role == GroupRole.Syncing && IsOwnSource) && Owners.Contains(_node.Self);
+
+    /// <inheritdoc cref="GroupSync.CopiedBytes"/>
+    public long CopiedBytes => (_transfer as GroupSync)?.CopiedBytes ?? 0;
+
     public GroupRows Rows { get; }
 
     public Acceptor Acceptor { get; }
@@ -236,7 +243,7 @@ internal sealed class ConsensusGroup
         _transfer = Role switch
         {
             GroupRole.Clearing or GroupRole.Discarding => new RowRemoval(_node, this),
-            GroupRole.Syncing => new GroupSync(_node, this),
+            GroupRole.Syncing => new GroupSync(_node, this, _gauge),
             _ => null,
         };
         _transfer?.WakeAt(_node.Now);

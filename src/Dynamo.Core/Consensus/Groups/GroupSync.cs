@@ -7,13 +7,17 @@ namespace Dynamo.Core;
 /// For each key the voter keeps the highest accepted ballot. It is complete once it has read enough sealed sources,
 /// one of which has every chosen value, or a single active voter, which has done so itself. It reads one node at a
 /// time, so that a value is normally sent once, and adds another whenever one fails or is slow.
+/// The next page is requested while the previous one is still being written.
 /// </remarks>
-internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
+internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupGauge gauge) : ConsensusTask(node)
 {
     private readonly List<SourceReader> _readers = [];
     private readonly Queue<SourceReader> _spare = new();
     private readonly Instant _startBy = node.Now + (node.Settings.ReplicaTimeout * 20);
     private int _sourcesRead;
+
+    /// <summary>The bytes copied so far.</summary>
+    public long CopiedBytes { get; private set; }
 
     // Sources that stay voters are soon active, and reading one of them then saves a pass over a second source.
     private bool WaitsForActiveVoter => Node.BackgroundShare() < 1 && Node.Now < _startBy && group.IsVoting
@@ -52,6 +56,12 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         _readers.ForEach(static reader => reader.Stop());
     }
 
+    private void OnCopied(long bytes)
+    {
+        CopiedBytes += bytes;
+        gauge.OnCopied(bytes);
+    }
+
     private void StartSpareReader()
     {
         if (_spare.TryDequeue(out var reader)) reader.WakeAt(Node.Now);
@@ -65,7 +75,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             return;
         }
 
-        // The role is written only after the copied rows are known to be durable.
+        // The role is written only after the copied rows are known to be durable. The order of writes is not
+        // enough, because an overloaded store may reject a page and accept the role.
         var report = group.State.Report;
         Stop();
         Node.WhenDurable(() =>
@@ -91,6 +102,10 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         private bool _isFarBehind;
         private int _failures;
 
+        public override bool IsTransfer => true;
+
+        private int RecordsToRequest => !_missing.IsEmpty ? _missing.Length : _isFarBehind ? GroupRows.PageSize : 0;
+
         public void RetrySoon()
         {
             if (_failures > 0 && !IsWaiting && !_isStopped) WakeBy(Node.Now + Node.HedgeDelay(Group.Configuration));
@@ -110,6 +125,9 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         {
             // If the voter cannot vote yet, requests are waiting for the copy.
             if (!TryAcquire(source) || (Group.IsVoting && !Node.Budget.TryEnter(this))) return;
+
+            // Charging in advance spaces the requests, so that the pages of many sources do not arrive together.
+            Node.Budget.Transfers.Charge(RecordsToRequest, bytes: 0, Node.Now);
             if (!_missing.IsEmpty) RequestRecords(_missing);
             else if (_isFarBehind) RequestRecords(_cursor);
             else if (!HasPageGet) RequestBallots(_cursor, own: null);
@@ -146,6 +164,9 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
             Node.Budget.OnPageCopied();
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;
             var hasRecords = !isPage || _isFarBehind;
+            var excess = RowPage.SizeOf(reply.Rows) - (RecordsToRequest * TransferThrottle.MinRowBytes);
+            if (hasRecords) Node.Budget.Transfers.Charge(rows: 0, excess, Node.Now);
+            else Node.Budget.ChargeKeys();
             if (isPage)
             {
                 _cursor = lastKey ?? _cursor;
@@ -158,7 +179,11 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
                 _missing = _missing[Math.Min(reply.Rows.Length, _missing.Length)..];
             }
 
-            if (hasRecords) Store(needed);
+            if (hasRecords && needed.Count > 0) Store(needed);
+
+            // Later pages have other keys, so they do not depend on this write. A copy that bypasses the budget has
+            // no other backpressure from the store.
+            if (hasRecords && !Group.IsVoting) Node.WhenDurable(Advance);
             else Advance();
         }
 
@@ -178,7 +203,8 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group) : Cons
         {
             foreach (var entry in rows) Node.ReportToWatchers(entry.Key);
             var changes = rows.Select(row => Group.Rows.Put(row.Key, ConsistentRow.Accept(row.Accepted, row.Record)));
-            Node.Budget.Write([.. changes], Advance);
+            Node.Budget.WriteTransferred([.. changes.Select(put => put with { IsBulk = _isFarBehind })]);
+            sync.OnCopied(RowPage.SizeOf(rows));
         }
 
         private void Advance()

@@ -3,7 +3,9 @@ namespace Dynamo.Core;
 /// <summary>Responds to other voters' requests for a group's rows, within the <see cref="BackgroundBudget"/>.</summary>
 internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
-    private readonly List<(NodeId From, RequestId Id, Message Request)> _queue = [];
+    private readonly List<(NodeId From, RequestId Id, Message Request, bool IsTransfer)> _queue = [];
+
+    public override bool IsTransfer => _queue is [{ IsTransfer: true }, ..];
 
     /// <summary>Returns whether a request bypasses the budget.</summary>
     /// <remarks>A client waits for a single key, and for a copy during which the group cannot vote.</remarks>
@@ -18,7 +20,8 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
         }
         else if (!_queue.Exists(queued => queued.From == from && queued.Id == id))
         {
-            _queue.Add((from, id, request));
+            // Only active voters run comparisons.
+            _queue.Add((from, id, request, WantsRecords(request) || !group.Peers.IsActive(from)));
             OnTimer();
         }
     }
@@ -26,16 +29,34 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
     public override void OnTimer()
     {
         if (_queue.Count == 0 || !Node.Budget.TryEnter(this)) return;
-        var (from, _, request) = _queue[0];
+        var (from, _, request, isTransfer) = _queue[0];
         if (!TryPrefetch(() => FetchPlans.ResponseTo(request))) return;
         _queue.RemoveAt(0);
-        Respond(from, request);
+        var response = Respond(from, request);
+        if (isTransfer) Charge(request, response);
         if (_queue.Count > 0) WakeAt(Node.Now);
     }
 
-    private void Respond(NodeId to, Message request)
+    private static bool WantsRecords(Message request) =>
+        request is RowsGet { Keys.IsEmpty: false } or PageGet { Digest: null };
+
+    private void Charge(Message request, Message? response)
+    {
+        if (WantsRecords(request) && response is RowsReply reply)
+        {
+            Node.Budget.Transfers.Charge(reply.Rows.Length, RowPage.SizeOf(reply.Rows), Node.Now);
+            if (request is PageGet) Node.Budget.OnPageCopied();
+        }
+        else
+        {
+            Node.Budget.ChargeKeys();
+        }
+    }
+
+    private Message? Respond(NodeId to, Message request)
     {
         var response = request is PageGet page ? group.Rows.Respond(page) : group.Rows.Respond((RowsGet)request);
         if (response is not null) group.SendWhenDurable(to, response);
+        return response;
     }
 }

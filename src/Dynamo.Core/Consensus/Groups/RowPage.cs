@@ -10,6 +10,10 @@ internal sealed record RowPage(List<(Key Key, ConsistentRow Row)> Rows, bool IsL
 {
     public Key? LastKey => Rows.Count > 0 ? Rows[^1].Key : null;
 
+    /// <summary>Returns the approximate size of rows, in bytes.</summary>
+    public static long SizeOf(IEnumerable<RowEntry> rows) =>
+        rows.Sum(static row => row.Key.Name.Length + row.Record.EstimatedSize);
+
     /// <summary>Returns whether the page would contain the row of a key that follows its start.</summary>
     public bool Covers(Key key) => IsLast || key.CompareTo(LastKey) <= 0;
 

@@ -60,7 +60,7 @@ internal abstract class RowReader(ConsensusNode node, ConsensusGroup group) : Co
             OnRows(reply, reply.Rows.IsEmpty ? null : reply.Rows[^1].Key);
         else if (response is PageMatch match && _ownPage is { } own && Accept(match.Report))
             OnRows(new RowsReply(match.Id, match.Report, [], own.IsLast), own.LastKey);
-        Node.Budget.Charge(startedAt);
+        if (!IsTransfer) Node.Budget.Charge(startedAt);
     }
 
     /// <summary>Returns the reads that <see cref="OnRows"/> would make for a response, or null for none.</summary>

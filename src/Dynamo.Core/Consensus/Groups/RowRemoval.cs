@@ -8,6 +8,9 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
     private Key? _cursor;
     private int _waits;
 
+    /// <summary>Whether a copy waits for the removal.</summary>
+    public override bool IsTransfer => _report.Role == GroupRole.Clearing;
+
     private bool IsCurrent => ReferenceEquals(_report, group.State.Report);
 
     // The rows, even those of a backup, may hold the last intact copy of a value, which accepting a loss would recover.
@@ -43,6 +46,7 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         else if (Limit.TryEnter(this))
         {
             _cursor = keys[^1];
+            if (IsTransfer) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
             var removed = keys.Where(key => !_report.IsSource || IsCorrupt(key));
             Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
