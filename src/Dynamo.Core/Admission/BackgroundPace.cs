@@ -90,7 +90,11 @@ public sealed class BackgroundPace
         var ceiling = isBusy ? Math.Clamp(IdleCores() * WhileAsked, WhileAsked, MaxWhileBusy) : 1;
         _share = IsCongested(_slowSamples)
             ? Math.Clamp(_share / 2, Floor, ceiling) : Math.Min(ceiling, _share + IncreaseStep);
-        var rate = _transferRate * (IsCongested(_verySlowSamples) ? 0.5 : isBusy ? TransferGrowth : 2);
+
+        // A high rate may be far above what the hardware achieves, so that halving it would have no effect.
+        var rate = IsCongested(_verySlowSamples)
+            ? Math.Min(_transferRate / 2, Math.Sqrt(_transferRate * _settings.MinTransferRate))
+            : _transferRate * (isBusy ? TransferGrowth : 2);
         _transferRate = Math.Min(Math.Max(rate, _settings.MinTransferRate), _settings.MaxTransferRate);
         _windowStart = now;
         _samples = _slowSamples = _verySlowSamples = 0;

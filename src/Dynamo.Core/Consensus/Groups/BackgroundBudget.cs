@@ -27,7 +27,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     private readonly List<ConsensusTask> _waiting = [], _waitingComparisons = [], _waitingTransfers = [];
     private readonly BackgroundPace _pace;
     private ConsensusTask? _running;
-    private Instant _pausedUntil, _comparisonsPausedUntil;
+    private Instant _pausedUntil, _comparisonsPausedUntil, _copyingUntil;
     private VoterLoad? _reported;
     private int _unwrittenPages;
 
@@ -39,6 +39,12 @@ internal sealed class BackgroundBudget : ConsensusTask
     }
 
     public TransferThrottle Transfers { get; }
+
+    /// <summary>Whether pages are delayed on purpose, so that a slow copy is no sign of a fault.</summary>
+    public bool IsPacing => Node.BackgroundShare() < 1 || Transfers.Next > Node.Now;
+
+    /// <summary>Whether the node has recently copied a page of any group.</summary>
+    public bool IsCopying => Node.Now < _copyingUntil;
 
     private bool IsPaceReported =>
         _reported?.BackgroundShare == _pace.Share && _reported.TransferRate == _pace.TransferRate;
@@ -56,7 +62,7 @@ internal sealed class BackgroundBudget : ConsensusTask
 
     /// <summary>Postpones comparisons, which would otherwise fill every gap between the pages of a copy.</summary>
     public void OnPageCopied() =>
-        _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
+        _copyingUntil = _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
 
     /// <summary>Postpones comparisons for a round that one has started, which costs more than its whole page.</summary>
     public void OnRepair() => _comparisonsPausedUntil = Instant.Min(

@@ -50,7 +50,7 @@ internal sealed class GroupMove(ConsensusNode node, ConsensusGroup group) : Cons
     public override void OnTimer()
     {
         // Under load a copy is more likely slow than stalled, and each further move would slow down all of them.
-        if (IsQueued || (Node.BackgroundShare() < 1 && _extensions++ < MaxExtensions)) Hold();
+        if (IsQueued || (Node.Budget.IsPacing && _extensions++ < MaxExtensions)) Hold();
         else Stop();
         group.Review();
     }

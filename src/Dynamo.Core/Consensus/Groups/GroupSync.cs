@@ -20,7 +20,9 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
     public long CopiedBytes { get; private set; }
 
     // Sources that stay voters are soon active, and reading one of them then saves a pass over a second source.
-    private bool WaitsForActiveVoter => Node.BackgroundShare() < 1 && Node.Now < _startBy && group.IsVoting
+    // The wait costs nothing while the node is busy with other groups.
+    private bool WaitsForActiveVoter =>
+        Node.Budget.IsPacing && (Node.Now < _startBy || Node.Budget.IsCopying) && group.IsVoting
         && !group.IsOwnSource && !group.Configuration.Nodes.Any(group.Peers.IsActive)
         && group.Configuration.Sources.Intersect(group.Configuration.Nodes).Count() >= group.Configuration.Majority;
 
@@ -28,7 +30,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
     {
         if (WaitsForActiveVoter)
         {
-            WakeAfter(Node.HedgeDelay(group.Configuration));
+            WakeAfter(Node.Settings.ReplicaTimeout);
             return;
         }
 
@@ -47,7 +49,11 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
     }
 
     /// <summary>Retries sources soon that may have become available.</summary>
-    public void Review() => _readers.ForEach(static reader => reader.RetrySoon());
+    public void Review()
+    {
+        if (DueAt != Instant.Never && !WaitsForActiveVoter) WakeBy(Node.Now);
+        _readers.ForEach(static reader => reader.RetrySoon());
+    }
 
     public override void Stop()
     {
@@ -127,7 +133,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
             if (!TryAcquire(source) || (Group.IsVoting && !Node.Budget.TryEnter(this))) return;
 
             // Charging in advance spaces the requests, so that the pages of many sources do not arrive together.
-            Node.Budget.Transfers.Charge(RecordsToRequest, bytes: 0, Node.Now);
+            if (Group.IsVoting) Node.Budget.Transfers.Charge(RecordsToRequest, bytes: 0, Node.Now);
             if (!_missing.IsEmpty) RequestRecords(_missing);
             else if (_isFarBehind) RequestRecords(_cursor);
             else if (!HasPageGet) RequestBallots(_cursor, own: null);
@@ -146,7 +152,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
         protected override bool OnOverdue(int timeouts)
         {
             // Under load a source delays its pages on purpose, and a second reader would only add to that load.
-            if (timeouts > 2 || Node.BackgroundShare() >= 1) sync.StartSpareReader();
+            if (timeouts > 2 || !Node.Budget.IsPacing) sync.StartSpareReader();
             return true;
         }
 
@@ -164,9 +170,7 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
             Node.Budget.OnPageCopied();
             _wasAlwaysActive &= reply.Report.Role == GroupRole.Active;
             var hasRecords = !isPage || _isFarBehind;
-            var excess = RowPage.SizeOf(reply.Rows) - (RecordsToRequest * TransferThrottle.MinRowBytes);
-            if (hasRecords) Node.Budget.Transfers.Charge(rows: 0, excess, Node.Now);
-            else Node.Budget.ChargeKeys();
+            if (Group.IsVoting) ChargeResponse(reply);
             if (isPage)
             {
                 _cursor = lastKey ?? _cursor;
@@ -185,6 +189,13 @@ internal sealed class GroupSync(ConsensusNode node, ConsensusGroup group, GroupG
             // no other backpressure from the store.
             if (hasRecords && !Group.IsVoting) Node.WhenDurable(Advance);
             else Advance();
+        }
+
+        private void ChargeResponse(RowsReply reply)
+        {
+            var prepaid = RecordsToRequest * TransferThrottle.MinRowBytes;
+            if (prepaid == 0) Node.Budget.ChargeKeys();
+            else Node.Budget.Transfers.Charge(rows: 0, RowPage.SizeOf(reply.Rows) - prepaid, Node.Now);
         }
 
         // Returns the rows to copy, or null if the local ones cannot be read.

@@ -43,14 +43,8 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
     private void Charge(Message request, Message? response)
     {
         if (WantsRecords(request) && response is RowsReply reply)
-        {
             Node.Budget.Transfers.Charge(reply.Rows.Length, RowPage.SizeOf(reply.Rows), Node.Now);
-            if (request is PageGet) Node.Budget.OnPageCopied();
-        }
-        else
-        {
-            Node.Budget.ChargeKeys();
-        }
+        else Node.Budget.ChargeKeys();
     }
 
     private Message? Respond(NodeId to, Message request)

@@ -46,7 +46,7 @@ internal sealed class RowRemoval(ConsensusNode node, ConsensusGroup group) : Con
         else if (Limit.TryEnter(this))
         {
             _cursor = keys[^1];
-            if (IsTransfer) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
+            if (IsTransfer && group.VotesWhileSyncing) Node.Budget.Transfers.Charge(keys.Count, bytes: 0, Node.Now);
             var removed = keys.Where(key => !_report.IsSource || IsCorrupt(key));
             Node.Budget.Write([.. removed.Select(group.Rows.Remove)], () =>
             {
