@@ -135,13 +135,20 @@ public sealed class SafetyCommandTests : IDisposable
         node.On("GET /admin/cluster", 200, $$"""
             {"name":"c","id":"1","self":"n","members":[{"name":"n","zone":"","reachable":true,"url":"{{node.Url}}"}]}
             """);
-        node.On("GET /admin/node", 200, """{"name":"n","serving":true,"refilling":true}""");
+        node.On("GET /admin/node", 200, """
+            {"name":"n","serving":true,"refilling":true,"transfers":[
+              {"kind":"consistent","bytes":5242880,"bytes_per_second":2097152,
+               "total_bytes":2147483648,"seconds_left":1022},
+              {"kind":"buckets","bytes":2048,"bytes_per_second":0}]}
+            """);
         node.On("GET /admin/safety", 200, $$"""
             {"problems":[{"kind":"{{kind}}","node":"n","message":"n lacks keys.","remedy":"Wait."}]}
             """);
 
         var run = await node.Run("status");
         Assert.Equal(1, run.ExitCode);
+        Assert.Contains("consistent buckets: 5.0 MiB of about 2.0 GiB at 2.0 MiB/s, about 17 min left.", run.Text);
+        Assert.Contains("n is receiving ordinary buckets: 2.0 KiB at 0.0 KiB/s.", run.Text);
         Assert.EndsWith($"Safe to stop a node: no.\n{action}", run.Text.ReplaceLineEndings("\n").Trim());
     }
 

@@ -4,6 +4,7 @@ using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Dynamo.Chaos.Tables;
 using Xunit.Abstractions;
+using static Dynamo.Packages.Tests.TableCalls;
 
 namespace Dynamo.Packages.Tests;
 
@@ -12,7 +13,7 @@ namespace Dynamo.Packages.Tests;
 public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper output) : IDisposable
 {
     // The table is large enough for its tasks to be split. The messages are those of their first batches.
-    private const int Nodes = 3, Items = 20_000, BatchSize = 25, MessagesBeforeUpgrade = 500;
+    private const int Nodes = 3, Items = 20_000, MessagesBeforeUpgrade = 500;
     private const string Restored = "restored";
 
     // Only the node that is upgraded last runs the sweep, so no other can finish the tasks early.
@@ -28,7 +29,7 @@ public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper o
         for (var node = 0; node < Nodes; node++) _cluster.Start(node, oldProgram);
         await Eventually("the old nodes reach each other", _cluster.IsFullyConnected);
         using var sdk = new SdkConnections(new SocketsHttpHandler(), _cluster.DynamoDbUrls);
-        var items = await Fill(sdk);
+        var items = await Fill(sdk, Items);
         await RestoreCheck.Enable(sdk, ChaosTable.Name, CancellationToken.None);
         for (var node = 1; node < Nodes; node++) await Upgrade(node);
 
@@ -51,28 +52,6 @@ public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper o
         Assert.Null(ChaosTable.Compare(items, await Scan(sdk, Restored, ChaosTable.Global)));
     }
 
-    private static Task<T> Call<T>(SdkConnections sdk, Func<IAmazonDynamoDB, Task<T>> request)
-        where T : class => sdk.Repeat(0, request, "a call keeps failing", CancellationToken.None);
-
-    private static async Task<List<Dictionary<string, AttributeValue>>> Fill(SdkConnections sdk)
-    {
-        // Without its tags, the table's indexes are not converted after the upgrade.
-        var creation = ChaosTable.Create();
-        creation.Tags = null;
-        await Call(sdk, async client => (await client.ListTablesAsync()).TableNames is null or []
-            ? await client.CreateTableAsync(creation)
-            : new CreateTableResponse());
-        var items = Enumerable.Range(1, Items).Select(static id => ChaosTable.ItemOf($"item{id}", id)).ToList();
-        await Parallel.ForEachAsync(items.Chunk(BatchSize), async (batch, cancel) =>
-        {
-            Dictionary<string, List<WriteRequest>>? left =
-                new() { [ChaosTable.Name] = [.. batch.Select(static item => new WriteRequest(new PutRequest(item)))] };
-            while (left is { Count: > 0 })
-                left = (await Call(sdk, client => client.BatchWriteItemAsync(left, cancel))).UnprocessedItems;
-        });
-        return items;
-    }
-
     private static async Task<(bool Backfill, bool Restore)> AreFinished(SdkConnections sdk)
     {
         var source = await Call(sdk, static client => client.DescribeTableAsync(ChaosTable.Name));
@@ -80,13 +59,6 @@ public sealed class TaskUpgradeTests(PackageFixture outside, ITestOutputHelper o
         return (source.Table.GlobalSecondaryIndexes.TrueForAll(static index => index.IndexStatus == IndexStatus.ACTIVE),
             target.Table.TableStatus == TableStatus.ACTIVE);
     }
-
-    private static Task<List<Dictionary<string, AttributeValue>>> Scan(
-        SdkConnections sdk, string table, ChaosIndex? index) => Call(sdk, async client =>
-    {
-        var pages = client.Paginators.Scan(new ScanRequest(table) { IndexName = index?.Name }).Responses;
-        return (await pages.ToListAsync()).SelectMany(static page => page.Items ?? []).ToList();
-    });
 
     // The old process is killed, because it would go on with its tasks during a graceful stop.
     private async Task Upgrade(int node)

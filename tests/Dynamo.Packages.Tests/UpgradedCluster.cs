@@ -44,12 +44,15 @@ internal sealed class UpgradedCluster(string folder, ITestOutputHelper output, i
     /// <summary>Kills every node, and deletes its data directory.</summary>
     public void Wipe()
     {
-        for (var node = 0; node < size; node++)
-        {
-            _nodes[node]?.Dispose();
-            _nodes[node] = null;
-            Directory.Delete(FolderOf(node), recursive: true);
-        }
+        for (var node = 0; node < size; node++) Wipe(node);
+    }
+
+    /// <summary>Kills a node, and deletes its data directory.</summary>
+    public void Wipe(int node)
+    {
+        _nodes[node]?.Dispose();
+        _nodes[node] = null;
+        Directory.Delete(FolderOf(node), recursive: true);
     }
 
     /// <summary>Stops a node with SIGTERM, and returns its exit code.</summary>

@@ -74,10 +74,11 @@ public sealed class PowerFailureTests
         }
     }
 
-    // One write in five removes a record, and therefore goes directly to the database.
+    // One write in five removes a record and one in five is bulk, and these go directly to the database.
     private static StoreChange[] RandomWrite(Prng random)
     {
         var removes = random.Chance(0.2);
+        var isBulk = random.Chance(0.2);
         return [.. Enumerable.Range(0, 1 + random.Below(60)).Select(index =>
         {
             var i = random.Below(Keys);
@@ -85,7 +86,7 @@ public sealed class PowerFailureTests
             if (removes && index % 4 == 0) return Remove(KeyOf(i), partition);
             var number = random.Below(1_000_000);
             var stored = random.Chance(0.5) ? Numbered(number) : Stored(1, $"{number}".PadLeft(random.Below(900), '.'));
-            return Put(KeyOf(i), stored, partition);
+            return new StoreChange.PutRecord(partition, KeyOf(i), stored) { IsBulk = isBulk };
         })];
     }
 

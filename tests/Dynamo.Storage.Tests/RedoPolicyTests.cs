@@ -4,9 +4,26 @@ using static Dynamo.Storage.Tests.Samples;
 
 namespace Dynamo.Storage.Tests;
 
-/// <summary>The choice between the redo log and a write-through, for batches with large values.</summary>
+/// <summary>The choice between the redo log and a write-through.</summary>
 public sealed class RedoPolicyTests
 {
+    [Fact]
+    public void A_bulk_write_bypasses_the_log_and_a_crash_does_not_bring_back_the_logged_row()
+    {
+        using var folder = new TempFolder();
+        using var engine = SqliteEngine.Open(folder.Options with { FlushAfterIdle = TimeSpan.FromDays(1) });
+        engine.Store(new StoreChange.PutRecord(P0, KeyOf(0), Stored(1)) { IsBulk = true });
+        Assert.False(File.Exists(RedoFile.PathOf(folder.Database, 0)));
+
+        engine.Store(Put(KeyOf(0), Stored(2)));
+        engine.Store(new StoreChange.PutRecord(P0, KeyOf(0), Stored(3)) { IsBulk = true });
+        Assert.Equal(Stored(3), engine.Read(P0, KeyOf(0)).Stored);
+
+        using var crashed = folder.AfterCrashOf(engine);
+        using var reopened = SqliteEngine.Open(crashed.Options);
+        Assert.Equal(Stored(3), reopened.Read(P0, KeyOf(0)).Stored);
+    }
+
     [Theory]
     [InlineData(10_000, 0, 0, true)]
     [InlineData(100_000, 0, 10, true)]

@@ -321,7 +321,7 @@ public sealed partial class VirtualCluster
                 break;
             case Effect.Write write:
                 var syncTime = SyncTimes.GetValueOrDefault(self, Latency);
-                node.Store.Enqueue(write.Changes, result => At(Now + syncTime, () =>
+                Enqueue(self, write.Changes, result => At(Now + syncTime, () =>
                 {
                     if (node.Run == run)
                         Step(self, (machine, effects) => machine.OnWritten(write.Id, result, Now, effects));

@@ -40,9 +40,10 @@ export function drawConvergence(cluster, node, stats, repair, refresh) {
 
 function transferProgress({ kind, bytes: received, total_bytes: total, bytes_per_second: rate, seconds_left: left }) {
   const size = total ? `${bytes(received)} of about ${bytes(total)}` : bytes(received);
+  const end = left ? `, about ${duration(left)} left` : "";
   return h("div", { class: "progress", "data-key": kind },
     total && h("progress", { max: total, value: received, "aria-label": transferNames[kind] }),
-    h("span", null, `${transferNames[kind]}: ${size} at ${bytes(rate)}/s${left ? `, about ${duration(left)} left` : ""}`));
+    h("span", null, `${transferNames[kind]}: ${size} at ${bytes(rate)}/s${end}`));
 }
 
 function repairControls(repair, refresh) {

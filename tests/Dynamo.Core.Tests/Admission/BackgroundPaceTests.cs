@@ -79,7 +79,7 @@ public class BackgroundPaceTests
     [Theory]
     [InlineData(10, 1)] // A window's worth of 40 a second.
     [InlineData(11, BackgroundPace.WhileAsked)]
-    public void Sustained_client_load_caps_the_share_at_a_quarter_regardless_of_latency(int requestsEachWindow, double share)
+    public void Client_load_caps_the_share_at_a_quarter_without_idle_cores(int requestsEachWindow, double share)
     {
         Feed(TimeSpan.Zero, backlog: 0, windows: 1);
         for (var window = 0; window < 20; window++)
@@ -105,6 +105,47 @@ public class BackgroundPaceTests
         }
 
         Assert.Equal(1, _pace.Share);
+    }
+
+    [Theory]
+    [InlineData(0.5, 0.25)]
+    [InlineData(2, 0.5)]
+    [InlineData(60, 0.9)]
+    public void Idle_cores_raise_the_share_under_client_load(double cores, double share)
+    {
+        _pace.IdleCores = () => cores;
+        FeedBusy(TimeSpan.Zero, windows: 10);
+        Assert.Equal(share, _pace.Share);
+    }
+
+    [Fact]
+    public void Transfers_slow_down_to_their_minimum_only_for_long_delays_and_recover_under_load()
+    {
+        FeedBusy(Settings.BackgroundTarget * 5, windows: 10);
+        Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
+        FeedBusy(Settings.BackgroundTarget * 6, windows: 1);
+        Assert.Equal(32 << 20, _pace.TransferRate);
+        FeedBusy(Settings.BackgroundTarget * 6, windows: 20);
+        Assert.Equal(Settings.MinTransferRate, _pace.TransferRate);
+        FeedBusy(TimeSpan.Zero, windows: 40);
+        Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
+    }
+
+    [Fact]
+    public void The_transfer_rate_recovers_when_requests_stop()
+    {
+        FeedBusy(Settings.BackgroundTarget * 6, windows: 20);
+        _pace.OnTime(_now + TimeSpan.FromSeconds(3));
+        Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
+    }
+
+    private void FeedBusy(TimeSpan lag, int windows)
+    {
+        for (; windows > 0; windows--)
+        {
+            for (var i = 0; i < 50; i++) _pace.OnLag(lag, 0, _now);
+            Feed(lag, backlog: 0, windows: 1);
+        }
     }
 
     private void Feed(TimeSpan lag, int backlog, int windows)

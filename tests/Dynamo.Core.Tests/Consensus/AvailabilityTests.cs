@@ -146,7 +146,7 @@ public sealed class AvailabilityTests
     }
 
     [Fact]
-    public void A_voter_without_clients_paces_its_pages_only_while_its_peers_have_load()
+    public void A_voter_without_clients_paces_compared_pages_only_while_its_peers_have_load()
     {
         var c = new ConsistentCluster();
         var (reader, source) = (c.Owners[0], c.Owners[1]);
@@ -158,7 +158,7 @@ public sealed class AvailabilityTests
             for (var id = 1UL; id <= 10; id++)
             {
                 var group = new GroupId(ConsistentCluster.Type, partition);
-                var request = new PageGet(new RequestId(id), group, configuration, After: null, Digest: null);
+                var request = new PageGet(new RequestId(id), group, configuration, After: null, Digest: 0);
                 c.Cluster.Machine(source).OnMessage(reader, request, c.Cluster.Now, effects);
             }
 
