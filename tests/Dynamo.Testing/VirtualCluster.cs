@@ -61,6 +61,9 @@ public sealed partial class VirtualCluster
     /// <summary>Per-node values of <see cref="NodeSettings.Contacts"/>, applied at the next start.</summary>
     public Dictionary<NodeId, NodeId[]> Contacts { get; } = [];
 
+    /// <summary>Returns the store through which a node reads, from its next start.</summary>
+    public Func<NodeId, INodeStore, INodeStore> WrapStore { get; set; } = static (_, store) => store;
+
     /// <summary>Chooses which queued input a node processes next; see <see cref="DynamoNode.Scheduler"/>.</summary>
     internal Func<NodeId, IReadOnlyList<MailboxInput>, int> Mail { get; set; } = static (_, _) => 0;
 
@@ -223,7 +226,8 @@ public sealed partial class VirtualCluster
             UnsyncedSetting = UnsyncedSettings.GetValueOrDefault(self),
             Contacts = Contacts.GetValueOrDefault(self),
         };
-        node.Machine = new DynamoNode(self, Founding, Contexts, node.Store, settings, _random.Next(), backup)
+        var store = WrapStore(self, node.Store);
+        node.Machine = new DynamoNode(self, Founding, Contexts, store, settings, _random.Next(), backup)
         {
             Scheduler = mail => Mail(self, mail),
             MonotonicTime = MonotonicCounterOf(self),

@@ -7,6 +7,7 @@ internal sealed class ConsensusActor : MachineActor
 {
     private readonly ConsensusMachine _consensus;
     private readonly ConsensusHold _hold;
+    private bool _hasFailed;
 
     public ConsensusActor(NodeWiring wiring)
         : this(wiring, new ConsensusHold(wiring.Machines.CreateConsensus()))
@@ -29,10 +30,21 @@ internal sealed class ConsensusActor : MachineActor
         return true;
     }
 
-    // Writes that are still in progress will complete without this actor.
+    // A step that has thrown may have left the memory inconsistent, so it must not be saved.
+    protected override void OnReceive(object message)
+    {
+        _hasFailed = true;
+        base.OnReceive(message);
+        _hasFailed = false;
+    }
+
+    // Writes that are still in progress will complete without this actor. The store rejects the seal if one fails.
     protected override void PostStop()
     {
         if (_consensus.TakeUnreportedChanges() is { } changed) Wiring.Watches.Report(changed);
+        var failuresSoFar = Wiring.Store.FailedTransactions;
+        if (!_hasFailed && _consensus.Seal(Wiring.Clock.Now) is { Count: > 0 } seal)
+            Wiring.Store.Enqueue(seal, static _ => { }, failuresSoFar);
         base.PostStop();
     }
 }

@@ -50,6 +50,23 @@ internal sealed class ConsensusMachine : INodeMachine
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
 
+    /// <summary>Returns the last changes of a clean shutdown, which save a <see cref="CleanStop"/>.</summary>
+    /// <remarks>They must follow all earlier writes, and fail if one of those does. No step may follow.</remarks>
+    public List<StoreChange> Seal(Instant now)
+    {
+        var hasLostWrites = _node.Store.FailedTransactions != _failedTransactions;
+        if (hasLostWrites || !_groups.IsOpen || !_node.HasJournal) return [];
+        _node.Now = now;
+        try
+        {
+            return CleanStop.Save(_node);
+        }
+        catch (StoreFailedException)
+        {
+            return [];
+        }
+    }
+
     public void OnInvariantViolated(InvariantException violation) => _node.Quarantine.Add(_node.Scope, violation);
 
     public void OnView(ClusterView view, Instant now, Effects effects)
@@ -224,7 +241,12 @@ internal sealed class ConsensusMachine : INodeMachine
     {
         var isReplacement = _node.Guard is not null;
         _node.Guard = new RollbackGuard(() => _node, _random.Next(), () => _groups.OnView(), onRolledBack: Reload);
-        if (!isReplacement) return;
+        if (!isReplacement)
+        {
+            _groups.OnStart(CleanStop.Take(_node));
+            return;
+        }
+
         _node.Session = _random.Next() | 1;
         Reload();
     }
@@ -250,6 +272,9 @@ internal sealed class ConsensusMachine : INodeMachine
             Effects = old.Effects,
         };
         old.Prefetcher = null;
+
+        // The write that erased the state of a clean stop may be among those that failed.
+        _ = CleanStop.Take(_node);
         _node.Stalled.Replace(old.Stalled);
         _node.Unpublished.Replace(old.Unpublished);
         _groups = new GroupTable(_node, oldGroups.DamageReports);

@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
 internal sealed class ConsensusNode
 {
-    private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256;
+    private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256, MaxReplays = 4;
 
     private readonly Dictionary<WriteId, (Action? OnDurable, StepScope Scope)> _pendingWrites = [];
 
@@ -25,6 +25,9 @@ internal sealed class ConsensusNode
         Ages = new VersionAges(() => MonotonicTime());
         Scheduler = new ConsensusScheduler(_random.Next());
         RowThrottle = new RowThrottle(this);
+        Journal = new AcceptJournal(this, firstPosition: (long)_lastWriteId + 1);
+        JournalReader = new JournalReader(this);
+        Replays = new ConcurrencyLimit(this, MaxReplays);
         Stalled = new StalledRows(this);
         Unpublished = new UnpublishedRows(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
@@ -89,6 +92,21 @@ internal sealed class ConsensusNode
 
     public RecentAccepts RecentAccepts => field ??= new RecentAccepts(this);
 
+    /// <summary>Whether every member has an <see cref="AcceptJournal"/>, and none may be downgraded.</summary>
+    public bool HasJournal => View.FormatLevel >= JournalGet.Level;
+
+    public AcceptJournal Journal { get; }
+
+    public JournalReader JournalReader { get; }
+
+    /// <summary>The limit on the pages of <see cref="AcceptReplay"/> that are in flight.</summary>
+    public ConcurrencyLimit Replays { get; }
+
+    /// <summary>The changes that erase a <see cref="CleanStop"/>, until they are written.</summary>
+    public IReadOnlyList<StoreChange> Erasure { get; set; } = [];
+
+    public GroupTable Groups { get; set; } = null!;
+
     public RowThrottle RowThrottle { get; }
 
     public StalledRows Stalled { get; }
@@ -149,6 +167,13 @@ internal sealed class ConsensusNode
     /// <summary>Writes changes, and runs an action once they and all earlier ones are durable.</summary>
     public void Write(IReadOnlyList<StoreChange> changes, Action? onDurable = null)
     {
+        // The erasure waits for a write, so that a node with a full disk can still start and serve reads.
+        if (Erasure.Count > 0 && changes.Count > 0)
+        {
+            changes = [.. Erasure, .. changes];
+            Erasure = [];
+        }
+
         var id = new WriteId(++_lastWriteId);
         _pendingWrites.Add(id, (onDurable, Scope));
         Effects.Write(id, changes);

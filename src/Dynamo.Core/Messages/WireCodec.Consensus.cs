@@ -26,12 +26,20 @@ public static partial class WireCodec
         return new Ballot((long)(value & long.MaxValue));
     }
 
+    internal static void Write(WireWriter to, KeyBallot accept)
+    {
+        Key(to, accept.Key);
+        Write(to, accept.Accepted);
+    }
+
+    internal static KeyBallot ReadKeyBallot(ref WireReader from) => new(Key(ref from), ReadBallot(ref from));
+
     private static bool IsConsensus(MessageTag tag) =>
         tag is >= MessageTag.ConsistentCall and <= MessageTag.TransactionHeartbeat or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply or MessageTag.MissedKeysGet or MessageTag.MissedKeysReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges
-            or MessageTag.BulkVote;
+            or MessageTag.BulkVote or >= MessageTag.JournalGet and <= MessageTag.AcceptsReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
     {
@@ -205,11 +213,30 @@ public static partial class WireCodec
             case MissedKeysReply m:
                 Id(to, m.Id);
                 to.Signed(m.Next);
-                Page(to, m.Accepts, accept =>
-                {
-                    Key(to, accept.Key);
-                    Write(to, accept.Accepted);
-                });
+                Page(to, m.Accepts, accept => Write(to, accept));
+                break;
+            case JournalGet m:
+                Id(to, m.Id);
+                to.Signed(m.Done);
+                to.Signed(m.Absence.Ticks);
+                break;
+            case JournalReply m:
+                Id(to, m.Id);
+                to.Signed(m.End);
+                to.Count(m.Left);
+                to.Bool(m.HasGap);
+                Page(to, m.Accepts, accept => Write(to, accept));
+                break;
+            case JournalNotice m:
+                to.Bool(m.HasGap);
+                break;
+            case AcceptsGet m:
+                Id(to, m.Id);
+                Keys(to, m.Keys);
+                break;
+            case AcceptsReply m:
+                Id(to, m.Id);
+                Page(to, m.Rows, row => Row(to, row));
                 break;
             case VoterProbe m:
                 Id(to, m.Id);
@@ -289,9 +316,13 @@ public static partial class WireCodec
             OptionalDigest(ref from)),
         MessageTag.PageMatch => new PageMatch(Id(ref from), GroupReport.Read(ref from)),
         MessageTag.MissedKeysGet => new MissedKeysGet(Id(ref from), from.Signed()),
-        MessageTag.MissedKeysReply => new MissedKeysReply(
-            Id(ref from), from.Signed(),
-            Page(ref from, static (ref WireReader from) => new KeyBallot(Key(ref from), ReadBallot(ref from)))),
+        MessageTag.MissedKeysReply => new MissedKeysReply(Id(ref from), from.Signed(), Page(ref from, ReadKeyBallot)),
+        MessageTag.JournalGet => new JournalGet(Id(ref from), from.Signed(), Span(ref from)),
+        MessageTag.JournalReply => new JournalReply(
+            Id(ref from), from.Signed(), from.Count(int.MaxValue), from.Bool(), Page(ref from, ReadKeyBallot)),
+        MessageTag.JournalNotice => new JournalNotice(from.Bool()),
+        MessageTag.AcceptsGet => new AcceptsGet(Id(ref from), Keys(ref from)),
+        MessageTag.AcceptsReply => new AcceptsReply(Id(ref from), Page(ref from, Row)),
         MessageTag.VoterProbe => new VoterProbe(Id(ref from), from.Fixed64()),
         MessageTag.VoterProbeReply => new VoterProbeReply(Id(ref from), from.Fixed64(), from.Bool()),
         MessageTag.EpochRaise => new EpochRaise(from.Text(TypedBucket.MaxSentTypeBytes), from.Count(Ballot.MaxEpoch)),

@@ -272,6 +272,7 @@ public sealed partial class DynamoNode
         List<StoreChange> seals =
             [.. replicas.SelectMany(replica => new[] { replica.Seal(), replica.Save(now) }).OfType<StoreChange>()];
         if (StopWatches(now, effects) is { } logs) seals.Add(logs);
+        if (_consensus?.Machine is ConsensusHold { Machine: ConsensusMachine voter }) seals.AddRange(voter.Seal(now));
         if (seals.Count > 0) effects.Write(new WriteId(++_nextWrite), seals);
     }
 

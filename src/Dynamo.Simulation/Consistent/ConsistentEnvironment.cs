@@ -19,6 +19,10 @@ internal static class ConsistentEnvironment
         var hasRestores = random.Chance(0.25);
         var hasClockFaults = basis.Troubles.HasFlag(Trouble.Clock);
         var faults = hasRestores ? basis.Faults.Add((FaultKind.Restore, Milliseconds(2_000, 5_000))) : basis.Faults;
+
+        // Clean stops are as frequent as crashes, so that saved state meets both.
+        faults = faults.AddRange(faults.Where(static fault => fault.Kind == FaultKind.Crash)
+            .Select(static fault => (FaultKind.Stop, fault.Every)));
         return basis with
         {
             Profile = profile,

@@ -48,7 +48,7 @@ public sealed class MovingGroupTests
         var (down, behind, leaving) = (c.Cluster.Nodes[0], c.Cluster.Nodes[1], c.Cluster.Nodes[2]);
         c.Cluster.Wire = (_, to, message) => to != behind || message is not (PaxosPrepare or PaxosAccept);
         var items = table.Fill(24);
-        c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message) && message is not MissedKeysGet;
+        c.Cluster.Wire = static (_, _, message) => !IsPageRequest(message) && message is not JournalGet;
         var added = Join(c, 1, leaving)[0];
         c.RunUntil(() => Partitions(c).All(p => c.ReportAt(added, p)?.Role == GroupRole.Syncing));
 

@@ -57,7 +57,8 @@ public sealed class VoterComparisonTests
         List<Key> missed = [keys[0], .. keys[300..600], keys[^1]];
         c.Cluster.Store(behind).Enqueue([.. missed.Select(key => new StoreChange.RemoveRecord(partition, key))], static _ => { });
 
-        c.Restart(behind);
+        // A crash of all voters leaves no journal.
+        foreach (var node in c.Owners) c.Restart(node);
         c.Run(10);
 
         Assert.All(missed, key => Assert.Equal(c.RowAt(c.Owners[0], key).Record, c.RowAt(behind, key).Record));
@@ -66,6 +67,7 @@ public sealed class VoterComparisonTests
     [Theory]
     [InlineData(1, FormatLevel.Newest)]
     [InlineData(40, FormatLevel.Newest)]
+    [InlineData(40, MissedKeysGet.Level)]
     [InlineData(1, MissedKeysGet.Level - 1)]
     public void A_returning_voter_repairs_what_it_has_missed_without_a_comparison(int secondsAway, int level)
     {

@@ -70,6 +70,7 @@ public class WireTagTests
             + " SummaryGet=150 SummaryGetReply=151 TopGet=152 TopGetReply=153 EpochRaise=165"
             + " MarkReport=180 MarkReply=181"
             + " PageGet=185 PageMatch=186 MissedKeysGet=187 MissedKeysReply=188"
+            + " JournalGet=189 JournalReply=190 JournalNotice=191 AcceptsGet=192 AcceptsReply=193"
             + " VersionAgeGet=195 VersionAgeReply=196"
             + " PropertySync=200 PropertySyncReply=201"
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"

@@ -44,6 +44,12 @@ internal static class AnyConsensus
         r => new PageMatch(Any.Id(r), Report(r)),
         r => new MissedKeysGet(Any.Id(r), r.Below(1 << 30)),
         r => new MissedKeysReply(Any.Id(r), r.Below(1 << 30), [new KeyBallot(Any.Key(r), new(r.Below(1 << 30)))]),
+        r => new JournalGet(Any.Id(r), r.Below(1 << 30), TimeSpan.FromTicks(r.Below(1 << 30))),
+        r => new JournalReply(
+            Any.Id(r), r.Below(1 << 30), r.Below(1 << 16), r.Chance(0.5), [new KeyBallot(Any.Key(r), Ballot(r))]),
+        r => new JournalNotice(r.Chance(0.5)),
+        r => new AcceptsGet(Any.Id(r), Any.Many(r, 3, Any.Key)),
+        r => new AcceptsReply(Any.Id(r), Any.Many(r, 3, Row)),
         r => new VoterProbe(Any.Id(r), r.Next()),
         r => new VoterProbeReply(Any.Id(r), r.Next(), r.Chance(0.5)),
         r => new EpochRaise(Group(r).Type, Epoch(r)),

@@ -27,6 +27,7 @@ internal static class BulkAcceptor
             if (old.Accepted == ballot) continue;
             var row = vote.IsAccept ? ConsistentRow.Accept(ballot, record) : old with { Promised = ballot };
             if (vote.IsAccept) node.ReportToWatchers(key);
+            if (vote.IsAccept) node.Journal.Add(key, ballot);
             var put = group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept);
             changes.Add(vote.IsAccept || vote.Digest is not null ? put with { SkipsCache = true } : put);
             if (group.IsServing) group.Reaper.Track(key, row);

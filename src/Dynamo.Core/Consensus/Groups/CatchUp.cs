@@ -2,6 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>Repairs the keys that this node has missed, from the <see cref="RecentAccepts"/> of its peers.</summary>
 /// <remarks>
+/// From <see cref="JournalGet.Level"/> on, the <see cref="JournalReader"/> takes its place.
 /// It reads one peer at a time, and runs a round for each key whose local row is behind. Whatever it skips is left to
 /// the <see cref="VoterComparison"/>, which takes time in proportion to all rows.
 /// </remarks>

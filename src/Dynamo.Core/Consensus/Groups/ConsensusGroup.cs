@@ -38,6 +38,7 @@ internal sealed class ConsensusGroup
         Proposer = new Proposer(node, this);
         Reaper = new TombstoneReaper(node, this);
         Comparison = new VoterComparison(node, this);
+        Saved = new SavedKeys(node, this);
         Settlement = new EpochSettlement(node, this);
         Reconfigurer = new Reconfigurer(node, this, voters);
         Peers = new GroupPeers(node, this);
@@ -101,6 +102,8 @@ internal sealed class ConsensusGroup
     public TombstoneReaper Reaper { get; }
 
     public VoterComparison Comparison { get; }
+
+    public SavedKeys Saved { get; }
 
     public EpochSettlement Settlement { get; }
 
@@ -177,6 +180,14 @@ internal sealed class ConsensusGroup
         ChangeRole(State.Adopt(configuration, _node.Voter), LogGeneration.OnAdopted(this, configuration, _node.View));
     }
 
+    /// <summary>Notes a stored row, in case it is to be reaped, expired, recovered or published.</summary>
+    public void TrackIfNew(Key key, ConsistentRow row)
+    {
+        Reaper.TrackIfNew(key, row);
+        _node.Stalled.TrackIfNew(this, key, row.Record);
+        _node.Unpublished.TrackIfNew(this, key, row.Record);
+    }
+
     public void OnDamage()
     {
         ChangeRole(State.AfterDamage());
@@ -209,6 +220,7 @@ internal sealed class ConsensusGroup
         _transfer = null;
         Reaper.Stop();
         Comparison.Stop();
+        Saved.Stop();
         Reconfigurer.OnRoleChanged();
         Peers.OnRoleChanged(isNewEpoch: after.Configuration.Epoch != before.Configuration.Epoch);
         Proposer.Interrupt(staysVoter: after.Role is GroupRole.Syncing or GroupRole.Active);
@@ -235,7 +247,8 @@ internal sealed class ConsensusGroup
     }
 
     /// <summary>Starts the activity of the current role, which must be durable.</summary>
-    public void Resume()
+    /// <param name="saved">The state from before a restart, or null if the rows must be compared.</param>
+    public void Resume(SavedGroup? saved = null)
     {
         _node.Scope = new StepScope(Id);
         HasResumed = true;
@@ -247,7 +260,8 @@ internal sealed class ConsensusGroup
             _ => null,
         };
         _transfer?.WakeAt(_node.Now);
-        if (IsServing) Comparison.ScheduleSoon();
+        if (IsServing) Comparison.Start(saved);
+        if (IsServing && saved is not null) Saved.Start(saved);
         if (IsServing) Peers.Announce();
         Review();
     }

@@ -19,10 +19,10 @@ internal sealed class EpochSettlement(ConsensusNode node, ConsensusGroup group)
 
     public bool IsComplete => _settledEpoch == Epoch && group.IsServing;
 
-    private int Epoch => group.Configuration.Epoch;
+    /// <summary>Whether the proof is still to be made. The first epoch inherits nothing.</summary>
+    public bool IsNeeded => Epoch > 1 && _settledEpoch != Epoch && group.IsServing;
 
-    // The first epoch inherits nothing.
-    private bool IsNeeded => Epoch > 1 && _settledEpoch != Epoch && group.IsServing;
+    private int Epoch => group.Configuration.Epoch;
 
     private bool IsDue => IsNeeded && !group.Reconfigurer.IsNeeded && group.Configuration.Nodes.All(
         voter => voter == node.Self || (node.IsReachable(voter) && group.Peers.IsActive(voter)));

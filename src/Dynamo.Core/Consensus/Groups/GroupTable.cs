@@ -13,9 +13,15 @@ internal sealed class GroupTable : ConsensusTask
     private readonly GroupGauge _gauge;
     private readonly CatchUp _catchUp;
 
+    // Returns what is known of a group at the node's start, or null if it needs a comparison. After a reload all do,
+    // because the node may have missed accepts for any time without its peers noticing.
+    private Func<GroupId, SavedGroup?> _savedGroup = static _ => null;
+    private byte[] _savedJournal = [];
+
     public GroupTable(ConsensusNode node, List<RowDamaged>? damageReports = null)
         : base(node)
     {
+        node.Groups = this;
         DamageReports = damageReports ?? [];
         _voters = new VoterDirectory(node, ReviewAll, OnPeerReturned);
         _departure = new ConsensusDeparture(node, this);
@@ -28,6 +34,9 @@ internal sealed class GroupTable : ConsensusTask
 
     /// <summary>Whether every group of every type is loaded.</summary>
     public bool IsLoaded { get; private set; }
+
+    /// <summary>Whether the first attempt to load the groups has been made.</summary>
+    public bool IsOpen { get; private set; }
 
     public IEnumerable<ConsensusGroup> All =>
         _byType.Values.SelectMany(static groups => groups).OfType<ConsensusGroup>();
@@ -43,6 +52,13 @@ internal sealed class GroupTable : ConsensusTask
     public ConsensusGroup? Find(Key key) => _byType.Count > 0 && Node.View.ConsistentTypeOf(key.Bucket) is { } type
         ? Find(new GroupId(type.Name, Node.View.Ring.PartitionOf(key)))
         : null;
+
+    /// <summary>Notes the state of the node's last stop, or null if that was not clean.</summary>
+    public void OnStart(CleanStop? saved)
+    {
+        _savedGroup = id => saved is null ? SavedGroup.Unknown : saved.Groups.GetValueOrDefault(id);
+        _savedJournal = saved?.Journal ?? [];
+    }
 
     public void OnView()
     {
@@ -73,6 +89,15 @@ internal sealed class GroupTable : ConsensusTask
                 break;
             case MissedKeysGet get:
                 Node.Send(from, Node.RecentAccepts.Respond(from, get));
+                break;
+            case JournalGet get when IsOpen:
+                Node.Journal.OnRequest(from, get);
+                break;
+            case JournalNotice notice when IsOpen:
+                Node.JournalReader.OnNotice(from, notice);
+                break;
+            case AcceptsGet get when IsOpen:
+                AcceptReplay.Respond(Node, from, get);
                 break;
             case GroupSurvey survey when IsLoaded && _byType.TryGetValue(survey.First.Type, out var groups):
                 var page = groups.Skip(survey.First.Partition.Index).Take(GroupSurvey.PageSize);
@@ -130,12 +155,17 @@ internal sealed class GroupTable : ConsensusTask
         }
 
         Node.Scope = Scope;
+        var hasVoted = !IsLoaded || loaded.Exists(static group => group.Configuration.Epoch > 0);
+        if (!IsOpen) Node.Journal.Open(_savedJournal, hasVoted);
+        IsOpen = true;
         Node.Budget.Review();
         if (!IsLoaded) WakeAfter(RetryDelay);
         _voters.OnView();
         _departure.OnView();
         foreach (var group in loaded)
-            if (!group.CheckDiscards()) group.Resume();
+            if (!group.CheckDiscards()) group.Resume(Node.HasJournal ? _savedGroup(group.Id) : null);
+        _savedGroup = static _ => null;
+        _savedJournal = [];
         _gauge.OnTimer();
         foreach (var report in DamageReports.ToArray()) OnRowDiscarded(report);
     }
@@ -170,8 +200,11 @@ internal sealed class GroupTable : ConsensusTask
 
     private void OnPeerReturned(NodeId peer)
     {
+        Node.Unpublished.Cleanup.OnPeerReturned();
         var shared = All.Where(group => group.IsServing && group.Configuration.IndexOf(peer) >= 0).ToList();
-        foreach (var group in shared) group.Comparison.ScheduleSoon();
-        if (shared.Count > 0) _catchUp.OnPeerReturned(peer);
+        foreach (var group in shared) group.Comparison.OnPeerReturned();
+        if (shared.Count > 0 && Node.HasJournal) Node.JournalReader.OnPeerReturned(peer);
+        else Node.JournalReader.Forget(peer);
+        if (shared.Count > 0 && !Node.HasJournal) _catchUp.OnPeerReturned(peer);
     }
 }

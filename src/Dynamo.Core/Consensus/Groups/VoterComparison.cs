@@ -2,7 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>Anti-entropy for a group: it finds the keys for which this voter has missed an accept.</summary>
 /// <remarks>
-/// Such a key gets a Paxos round and is never copied, because a copy would bypass this voter's promises. A pass reads
+/// Such a key gets an <see cref="AcceptReplay"/> or a round, because a plain copy would bypass promises. A pass reads
 /// the voter's own rows page by page, which finds damage, tombstones and expiring values, and compares each page with
 /// the other voters. <see cref="RowThrottle"/> limits the rate, so more keys make a pass longer but not more costly
 /// per second.
@@ -13,8 +13,13 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
     // The voters that the pass compares, and the reachable ones with which it has failed.
     private readonly List<NodeId> _peers = [], _failed = [];
+    private readonly ComparisonBookmark _bookmark = new(node, group.Id);
     private Pass _pass;
-    private Instant _promptAt = Instant.Never, _routineAt = Instant.Never;
+    private Instant _promptAt = Instant.Never, _routineAt = Instant.Never, _scanAt = Instant.Never;
+    private AcceptReplay? _replay;
+
+    // Whether the latest prompt pass has left out a voter that was unreachable.
+    private bool _hasSkippedVoter;
 
     // The own page that is being compared, the key before it, and how far the comparison with which peer has got.
     private RowPage? _page;
@@ -33,9 +38,50 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
         /// <summary>A prompt pass with only the voters that failed in the previous one.</summary>
         Retry,
+
+        /// <summary>A prompt pass over the local rows alone, which finds those that need later work.</summary>
+        Scan,
     }
 
+    /// <summary>Whether a prompt pass has yet to cover every voter.</summary>
+    public bool IsOwed => _promptAt != Instant.Never || _pass is Pass.Prompt or Pass.Retry || _hasSkippedVoter
+        || _failed.Count > 0;
+
+    /// <summary>Whether a scan of the local rows is scheduled or running.</summary>
+    public bool OwesScan => _scanAt != Instant.Never || _pass == Pass.Scan;
+
     private Instant Soon => Node.Now + Node.Jitter(Node.Settings.SyncAfterReturn + Node.Settings.ReplicaTimeout);
+
+    /// <inheritdoc cref="ConsensusGroup.Resume" path="/param"/>
+    /// <summary>Schedules the first pass of a role.</summary>
+    public void Start(SavedGroup? saved)
+    {
+        ScheduleRoutine(Node.Now);
+        WakeAt(_routineAt);
+        if (saved is null || _bookmark.HasGap || Group.Settlement.IsNeeded) ScheduleSoon();
+        else if (saved.NeedsScan) ScheduleScan();
+    }
+
+    /// <summary>Schedules a prompt pass, unless the peer's journal makes it unnecessary.</summary>
+    public void OnPeerReturned()
+    {
+        if (!Node.HasJournal || _hasSkippedVoter || Group.Settlement.IsNeeded) ScheduleSoon();
+    }
+
+    /// <summary>Schedules a prompt pass that even a crash does not cancel, since a gap is reported only once.</summary>
+    public void OnJournalGap()
+    {
+        _bookmark.Save(hasGap: true, _bookmark.Cursor);
+        ScheduleSoon();
+    }
+
+    /// <summary>Schedules a pass that involves no other voter.</summary>
+    public void ScheduleScan()
+    {
+        _scanAt = Instant.Min(_scanAt, Soon);
+        if (_pass == Pass.Routine) Abandon();
+        if (_pass == Pass.None) WakeBy(_scanAt);
+    }
 
     /// <summary>Schedules a prompt pass after a random delay, which spreads those of many groups.</summary>
     public void ScheduleSoon() => ScheduleBy(Soon);
@@ -54,6 +100,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         _failed.Clear();
         _promptAt = Instant.Never;
         _routineAt = Instant.Never;
+        _scanAt = Instant.Never;
     }
 
     public override FetchPlan? PlanFor(RowsReply reply) => NewerRows(_page!, reply) is { Count: > 0 } newer
@@ -103,13 +150,12 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
             _peerCursor = lastKey;
         }
 
-        Continue();
+        if (_replay is null) Continue();
     }
 
-    // An unreachable voter is compared when it returns.
     protected override void OnFailure()
     {
-        if (Node.IsReachable(_peers[_peerIndex])) _failed.Add(_peers[_peerIndex]);
+        OnIncomplete(_peers[_peerIndex]);
         _peers.RemoveAt(_peerIndex);
         Group.Settlement.OnGap();
         _peerCursor = _cursor;
@@ -118,11 +164,29 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
     protected override bool OnOverdue(int timeouts) => timeouts < MaxTimeouts;
 
+    // An unreachable voter is compared when it returns. A routine pass leaves any failure to the next one, or else a
+    // peer's restart would turn it into a prompt one.
+    private void OnIncomplete(NodeId peer)
+    {
+        if (_pass == Pass.Routine && Node.HasJournal) return;
+        if (!Node.IsReachable(peer)) _hasSkippedVoter = true;
+        else if (!_failed.Contains(peer)) _failed.Add(peer);
+    }
+
     private void BeginPass()
     {
-        _pass = Node.Now >= _promptAt ? Pass.Prompt : Node.Now >= _routineAt ? Pass.Routine : Pass.Retry;
-        if (_pass == Pass.Prompt) _promptAt = Instant.Never;
-        Group.Settlement.BeginPass(hasAllVoters: _pass != Pass.Retry);
+        _pass = _promptAt != Instant.Never ? Pass.Prompt
+            : _failed.Count > 0 ? Pass.Retry
+            : _scanAt != Instant.Never ? Pass.Scan
+            : Pass.Routine;
+        _promptAt = Instant.Never;
+        if (_pass != Pass.Retry) _scanAt = Instant.Never;
+        if (_pass == Pass.Prompt) _hasSkippedVoter = false;
+        if (_pass == Pass.Routine) _cursor = _bookmark.Cursor;
+
+        // Only a pass over all rows with all voters proves anything.
+        Group.Settlement.BeginPass(hasAllVoters: _pass is Pass.Prompt or Pass.Routine && _cursor is null);
+        if (_pass == Pass.Scan) return;
         _peers.AddRange(_pass == Pass.Retry ? _failed : Group.Configuration.Nodes.Where(voter => voter != Node.Self));
         _failed.Clear();
     }
@@ -130,13 +194,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     private bool TryReadPage()
     {
         if (Group.Rows.Scan(_cursor) is not { } page || !Group.IsServing) return false;
-        foreach (var (key, row) in page.Rows)
-        {
-            Group.Reaper.TrackIfNew(key, row);
-            Node.Stalled.TrackIfNew(Group, key, row.Record);
-            Node.Unpublished.TrackIfNew(Group, key, row.Record);
-        }
-
+        foreach (var (key, row) in page.Rows) Group.TrackIfNew(key, row);
         _page = page;
         _peerIndex = 0;
         _peerCursor = _cursor;
@@ -151,6 +209,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
 
     private void RepairMissed(RowPage page, RowsReply reply)
     {
+        List<KeyBallot> missed = [];
         foreach (var entry in NewerRows(page, reply))
         {
             // The page may be outdated by now. A tombstone for a missing row is left to the voter that still has it.
@@ -161,12 +220,31 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
             else if (entry.Accepted > local.Accepted && (entry.HasValue || local.Exists))
             {
                 Group.Settlement.OnBehind(entry.Key, local);
-                Group.Proposer.Refresh(entry.Key);
-                Node.Budget.OnRepair();
+                if (Node.HasJournal && Group.Serves(entry.Accepted.Epoch)) missed.Add(new(entry.Key, entry.Accepted));
+                else StartRound(entry.Key);
             }
 
             if (!Group.IsServing) return;
         }
+
+        if (missed.Count > 0) Replay(_peers[_peerIndex], missed);
+    }
+
+    private void StartRound(Key key)
+    {
+        Group.Proposer.Refresh(key);
+        Node.Budget.OnRepair();
+    }
+
+    private void Replay(NodeId peer, List<KeyBallot> missed)
+    {
+        _replay = new AcceptReplay(Node, peer, missed, isComplete =>
+        {
+            _replay = null;
+            if (!isComplete) OnIncomplete(peer);
+            WakeAt(Node.Now);
+        });
+        _replay.WakeAt(Node.Now);
     }
 
     private void EndPage()
@@ -177,22 +255,31 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
             : Node.RowThrottle.ChargePrompt(page.Rows.Count);
         _page = null;
         _cursor = page.LastKey;
+        if (_pass == Pass.Routine && !page.IsLast) _bookmark.OnRoutinePage(_cursor);
         if (page.IsLast || (_pass == Pass.Retry && _peers.Count == 0)) EndPass(resumeAt);
         else WakeAt(resumeAt);
     }
 
     private void EndPass(Instant resumeAt)
     {
-        if (_pass != Pass.Retry && Node.Settings.SyncEvery > TimeSpan.Zero)
-            _routineAt = resumeAt + Node.Jitter(Node.Settings.SyncEvery * 2);
+        var endsCycle = _pass is Pass.Prompt or Pass.Routine;
+        if (endsCycle) ScheduleRoutine(resumeAt);
         if (!Group.Settlement.EndPass()) _promptAt = Instant.Min(_promptAt, Soon);
         Abandon();
-        WakeAt(Instant.Min(Instant.Min(_promptAt, _routineAt), _failed.Count > 0 ? Soon : Instant.Never));
+        _bookmark.Save(_bookmark.HasGap && IsOwed, endsCycle ? null : _bookmark.Cursor);
+        WakeAt(Instant.Min(Instant.Min(_promptAt, _scanAt), _failed.Count > 0 ? Soon : _routineAt));
+    }
+
+    private void ScheduleRoutine(Instant after)
+    {
+        if (Node.Settings.SyncEvery > TimeSpan.Zero) _routineAt = after + Node.Jitter(Node.Settings.SyncEvery * 2);
     }
 
     private void Abandon()
     {
         base.Stop();
+        _replay?.Stop();
+        _replay = null;
         _pass = Pass.None;
         _peers.Clear();
         _page = null;

@@ -21,6 +21,8 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
             probe.Stop();
             _peers.Remove(peer);
             node.RecentAccepts.OnLost(peer);
+            node.Journal.OnLost(peer);
+            node.JournalReader.OnLost(peer);
             node.Send(node.Self, new VoterRestarted(peer));
         }
 
@@ -33,6 +35,7 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
     {
         if (_peers.GetValueOrDefault(from) is not { } probe || probe.Session == session) return;
         probe.Stop();
+        node.Journal.OnLost(from);
         node.Send(node.Self, new VoterRestarted(from));
         Query(from, session);
     }

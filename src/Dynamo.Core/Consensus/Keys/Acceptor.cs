@@ -59,10 +59,23 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         else
         {
             Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
-            node.RecentAccepts.Add(key, ballot, group.Configuration);
-            var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
-            Store(key, ConsistentRow.Accept(ballot, record), from, reply, !isVacancy && !record.HasSameVersions(row.Record));
+            node.Journal.Add(key, ballot);
+            if (!node.HasJournal) node.RecentAccepts.Add(key, ballot, group.Configuration);
+            Store(key, ConsistentRow.Accept(ballot, record), from, reply, IsChange(row, record));
         }
+    }
+
+    /// <summary>Votes on a peer's row as on a late accept. Returns the change, or null for a rejection.</summary>
+    /// <param name="accept">The peer's row, with its whole record.</param>
+    /// <param name="row">The local row. The step that has read it must make the change its next write.</param>
+    public StoreChange? Replay(RowEntry accept, ConsistentRow row)
+    {
+        if (!group.Serves(accept.Accepted.Epoch) || BreaksPromise(row, accept.Accepted)) return null;
+        Invariant.Holds(accept.Accepted > row.Accepted, "A voter accepts ballots in increasing order.");
+        var (accepted, isChange) = (ConsistentRow.Accept(accept.Accepted, accept.Record), IsChange(row, accept.Record));
+        if (isChange) node.ReportToWatchers(accept.Key);
+        group.Reaper.Track(accept.Key, accepted);
+        return group.Rows.Put(accept.Key, accepted, isChange) with { SkipsCache = true };
     }
 
     /// <summary>Reports the accepted ballot without promising anything.</summary>
@@ -121,6 +134,12 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
     /// <summary>Returns a row's promise. The floor stands in for the promises of the rows that were removed.</summary>
     public Ballot PromiseOf(ConsistentRow row) => row.Exists ? row.Promised : group.State.Floor;
+
+    private static bool IsChange(ConsistentRow row, Record record)
+    {
+        var isVacancy = row.Accepted.IsNone && record.Siblings is [{ IsTombstone: true, Timestamp: 0 }];
+        return !isVacancy && !record.HasSameVersions(row.Record);
+    }
 
     // The voting rule of Paxos: never accept a ballot below a promise. The proposer that holds the promise has built
     // its value on this voter's report, so a lower ballot must not be chosen with this voter's help afterwards.

@@ -7,9 +7,11 @@ internal sealed class TombstoneOverflow(ConsensusNode node, ConsensusGroup group
     // Keys that overflow during a scan wait for the next, so that they cannot keep it from reaching its end.
     private (Key After, Key Last)? _scanning, _next;
 
+    public bool IsEmpty => _scanning is null && _next is null;
+
     public void Add(Key key)
     {
-        if (_scanning is null && _next is null) WakeAfter(Node.Settings.ReplicaTimeout);
+        if (IsEmpty) WakeAfter(Node.Settings.ReplicaTimeout);
         var (after, last) = _next ?? (key, key);
         _next = (key.CompareTo(after) <= 0 ? key.Predecessor() : after, key.CompareTo(last) > 0 ? key : last);
     }

@@ -21,9 +21,6 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     private readonly SortedSet<int> _vetoed = [];
     private ImmutableArray<Tombstone> _batch = [];
     private VoteCount _responses;
-
-    // The earliest time at which a value expires that did not fit in the table.
-    private Instant _rescanAt = Instant.Never;
     private int _timeouts, _tombstones;
     private Instant _nextHurry;
     private readonly TombstoneOverflow _overflow = new(node, group);
@@ -36,6 +33,14 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     /// <summary>Whether the table can take another page of tombstones.</summary>
     public bool HasRoom => _dueAt.Count + GroupRows.PageSize <= 2 * MaxTracked;
+
+    public IEnumerable<Key> Keys => _dueAt.Keys;
+
+    /// <summary>Whether there are tombstones that did not fit in the table.</summary>
+    public bool HasOverflowed => !_overflow.IsEmpty;
+
+    /// <summary>The earliest time at which a value expires that did not fit in the table.</summary>
+    public Instant RescanAt { get; private set; } = Instant.Never;
 
     private int WaitingLimit => group.VoterIndex == 0 ? MaxWaiting : 2 * MaxWaiting;
 
@@ -74,9 +79,15 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         }
         else
         {
-            _rescanAt = Instant.Min(_rescanAt, dueAt);
-            if (_batch.IsEmpty) WakeBy(dueAt + Interval);
+            RescanBy(dueAt);
         }
+    }
+
+    /// <summary>Notes the expiry time of a value that is not in the table.</summary>
+    public void RescanBy(Instant dueAt)
+    {
+        RescanAt = Instant.Min(RescanAt, dueAt);
+        if (_batch.IsEmpty) WakeBy(dueAt + Interval);
     }
 
     /// <summary>Notes a row that a scan has found.</summary>
@@ -111,7 +122,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         if (_batch.IsEmpty)
         {
             RescanIfOverflowed();
-            WakeAt(Instant.Min(nextDue, _rescanAt > Node.Now ? _rescanAt : Instant.Never) + Interval);
+            WakeAt(Instant.Min(nextDue, RescanAt > Node.Now ? RescanAt : Instant.Never) + Interval);
             if (_hasExpiryBacklog) WakeAfter(Node.Jitter(NextAttemptDelay));
             return;
         }
@@ -224,8 +235,8 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
 
     private void RescanIfOverflowed()
     {
-        if (Node.Now < _rescanAt || _dueAt.Count > MaxTracked * 3 / 2) return;
-        _rescanAt = Instant.Never;
-        group.Comparison.ScheduleSoon();
+        if (Node.Now < RescanAt || _dueAt.Count > MaxTracked * 3 / 2) return;
+        RescanAt = Instant.Never;
+        group.Comparison.ScheduleScan();
     }
 }

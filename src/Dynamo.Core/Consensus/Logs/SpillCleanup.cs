@@ -8,6 +8,10 @@ internal sealed class SpillCleanup(ConsensusNode node, Func<IEnumerable<string>>
     private const int MaxQueued = 65_536, ChecksPerTick = 32;
 
     private readonly Queue<Key> _rows = [];
+    private readonly SortedSet<Key> _known = [];
+
+    /// <summary>The spill rows that this voter is known to have.</summary>
+    public IEnumerable<Key> Keys => _known;
 
     /// <summary>Deletes a row if its key has nothing pending up to its last version.</summary>
     /// <remarks>It is not enough that no stub covers the row, because that stub may still arrive.</remarks>
@@ -25,9 +29,23 @@ internal sealed class SpillCleanup(ConsensusNode node, Func<IEnumerable<string>>
     public static void Delete(InFlightCalls request, Key row) =>
         request.CallToCleanUp(row, new ConsistentOperation(OperationKind.Swap), static _ => { });
 
+    /// <summary>Notes a spill row that was written or removed.</summary>
+    public void Track(Key row, bool exists)
+    {
+        if (!exists) _known.Remove(row);
+        else if (_known.Count < MaxQueued) _known.Add(row);
+    }
+
+    /// <summary>Queues all known rows, because the peer may have been their publisher.</summary>
+    public void OnPeerReturned()
+    {
+        foreach (var row in _known.Except(_rows).ToList()) Add(row);
+    }
+
     /// <summary>Queues a row. One that does not fit is found again by the next scan.</summary>
     public void Add(Key row)
     {
+        Track(row, exists: true);
         if (_rows.Count < MaxQueued) _rows.Enqueue(row);
         WakeBy(Node.Now + Node.Settings.ReplicaTimeout);
     }

@@ -2,8 +2,8 @@ namespace Dynamo.Core;
 
 /// <summary>A voter's table of the rows that have pending changes, which it announces again if they stay.</summary>
 /// <remarks>
-/// Rows also stay when the cluster is merely slow, and work that grew with their number would keep it so. The table is
-/// not durable. After a restart, drains and the comparison of voters find the rows.
+/// Rows also stay when the cluster is merely slow, and work that grew with their number would keep it so. A clean stop
+/// saves the table's keys. After a crash, drains and a scan find the rows.
 /// </remarks>
 internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
 {
@@ -14,7 +14,10 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     private readonly Dictionary<LogShard, ShardBacklog> _shards = [];
     private bool _hasReported;
 
-    private SpillCleanup Cleanup => field ??= new SpillCleanup(
+    /// <summary>The keys of the rows with pending changes, and of the spill rows.</summary>
+    public IEnumerable<Key> Keys => _rows.Keys.Concat(Cleanup.Keys);
+
+    public SpillCleanup Cleanup => field ??= new SpillCleanup(
         Node, () => _rows.Values.Select(static entry => entry.SpillPrefix).OfType<string>());
 
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
@@ -54,6 +57,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Notes a row that was written or removed.</summary>
     public void Track(ConsensusGroup group, Key key, Record record)
     {
+        if (SpillRow.Is(key)) Cleanup.Track(key, exists: record.Siblings is [{ IsTombstone: false }]);
         var (oldest, since) = (record.Changes.FirstOrDefault(), Node.Now);
         var spillPrefix = oldest is { IsStub: true } ? SpillRow.PrefixOf(key, oldest.Log) : null;
         if (_rows.Count > 0 && _rows.TryGetValue(key, out var known))

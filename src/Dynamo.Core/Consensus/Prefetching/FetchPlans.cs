@@ -29,6 +29,10 @@ internal static class FetchPlans
         ConsistentCall { Operation: { Page: { } page, Condition: WriteCondition.Unchanged } } call
             when groups.Find(call.Key) is { } group => Bulk(group, page, withValues: false),
         BulkVote vote when groups.Find(vote.First) is { } group => Bulk(group, vote.Page, !vote.IsAccept),
+        AcceptsGet get when groups.IsOpen =>
+            AcceptReplay.PlanFor(ReadLane.Scan, node.View.Ring, get.Keys, withValues: true),
+        AcceptsReply reply when groups.IsOpen => AcceptReplay.PlanFor(
+            ReadLane.Scan, node.View.Ring, reply.Rows.Select(static row => row.Key), withValues: false),
         OccupancyGet get => Occupancy(get, node, groups),
         TombstoneCheck check => Tombstones(check.Group, check.Tombstones),
         TombstoneRemove remove => Tombstones(remove.Group, remove.Tombstones),

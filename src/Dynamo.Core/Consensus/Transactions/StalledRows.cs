@@ -2,7 +2,7 @@ namespace Dynamo.Core;
 
 /// <summary>A voter's table of intents and unfinished transaction records, which it has recovered if they stay.</summary>
 /// <remarks>
-/// The table is not durable. After a restart, the comparison of voters finds the rows again, and so does any write that
+/// A clean stop saves the table's keys. After a crash, a scan finds the rows again, and so does any write that
 /// meets one. The timeout affects only liveness.
 /// </remarks>
 internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
@@ -25,6 +25,8 @@ internal sealed class StalledRows(ConsensusNode node) : ConsensusTask(node)
     /// recovery before this time would lengthen the queue that has caused it.
     /// </remarks>
     public Instant BusyUntil { get; private set; }
+
+    public IEnumerable<Key> Keys => _rows.Keys;
 
     /// <summary>Returns the time after which the first voter recovers a row. The others follow one by one.</summary>
     public static TimeSpan TimeoutOf(NodeSettings settings) => settings.ReplicaTimeout * 6;

@@ -1,0 +1,183 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+/// <summary>Repairs a page of missed accepts by fetching a peer's rows and voting on them, in one write.</summary>
+/// <remarks>
+/// A ballot has one value, so a row is a copy of the <see cref="PaxosAccept"/> that its proposer sent. Handling it by
+/// the acceptor's rules is the same as receiving that message late, which Paxos allows at any time. It does not matter
+/// whether the row is chosen, durable or still the latest. A row that the rules reject gets a round instead.
+/// </remarks>
+/// <param name="node">The shared state.</param>
+/// <param name="peer">The node that has the rows.</param>
+/// <param name="accepts">The peer's ballots. Those that this node already has are skipped.</param>
+/// <param name="onEnd">Called with true once the rows are durable, or with false if the peer does not respond.</param>
+internal sealed class AcceptReplay(
+    ConsensusNode node, NodeId peer, IReadOnlyList<KeyBallot> accepts, Action<bool> onEnd) : ConsensusTask(node)
+{
+    private const int MaxAttempts = 6, MaxReplyBytes = 512 << 10;
+
+    // The keys that are left to fetch, or the default before the local rows have been read.
+    private ImmutableArray<Key> _missing;
+    private AcceptsGet? _request;
+    private int _attempts;
+    private bool _isStopped;
+
+    /// <summary>The size of the rows received so far.</summary>
+    public long Bytes { get; private set; }
+
+    public override bool IsTransfer => true;
+
+    /// <summary>Returns the plan for reading keys of any groups, with values up to the size of a response.</summary>
+    public static FetchPlan PlanFor(ReadLane lane, Ring ring, IEnumerable<Key> keys, bool withValues) =>
+        new(lane, store =>
+        {
+            var bytes = 0L;
+            foreach (var key in keys.TakeWhile(_ => bytes < MaxReplyBytes))
+            {
+                var read = GroupRows.ReadStored(store, ring.PartitionOf(key), key, mayOmitValue: !withValues);
+                if (withValues) bytes += read.Stored?.Record.BodyBytes ?? 0;
+            }
+        });
+
+    /// <summary>Sends rows to a peer. A key whose group this node does not vote in counts as having none.</summary>
+    public static void Respond(ConsensusNode node, NodeId to, AcceptsGet get)
+    {
+        var (rows, bytes) = (ImmutableArray.CreateBuilder<RowEntry>(), 0L);
+        foreach (var key in get.Keys.TakeWhile(_ => bytes < MaxReplyBytes))
+        {
+            var read = GroupOf(node, key) is { IsVoting: true } group
+                ? group.Rows.Read(key, out _)
+                : ConsistentRow.None;
+            if (read is not { } row) return;
+            rows.Add(new RowEntry(key, row.Accepted, row.HasContent, row.Record));
+            bytes += row.Record.EstimatedSize;
+        }
+
+        node.Send(to, new AcceptsReply(get.Id, rows.DrainToImmutable()));
+    }
+
+    public override void Stop()
+    {
+        base.Stop();
+        _isStopped = true;
+        Node.Budget.Cancel(this);
+        Node.Replays.Exit(this);
+    }
+
+    public override void OnTimer()
+    {
+        if (!Node.IsReachable(peer) || _attempts == MaxAttempts) End(isComplete: false);
+        else if (_request is not null) Transmit();
+        else if (!Node.MayStartBackgroundRound || Node.IsStoreOverloaded) WakeAfter(Node.Settings.ReplicaTimeout / 10);
+        else if (Node.Replays.TryEnter(this) && Node.Budget.TryEnter(this)) Request();
+    }
+
+    // Rows are written only here. Timers share a step, and so could not read each other's writes.
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not AcceptsReply { Rows: { IsEmpty: false } rows }
+            || !rows.Select(static row => row.Key).SequenceEqual(_missing.Take(rows.Length))) return;
+        if (ReadLocal(rows.Select(static row => row.Key)) is not { } local) return;
+
+        base.Stop();
+        _missing = _missing[rows.Length..];
+        _request = null;
+        _attempts = 0;
+        var bytes = rows.Sum(static row => (long)row.Record.EstimatedSize);
+        Bytes += bytes;
+        Node.Budget.Transfers.Charge(rows.Length, bytes, Node.Now);
+        Vote(rows, local);
+    }
+
+    private static ConsensusGroup? GroupOf(ConsensusNode node, Key key)
+    {
+        if (node.Quarantine.Contains(key) || node.Groups.Find(key) is not { } group) return null;
+        node.Scope = new StepScope(group.Id, key);
+        return group;
+    }
+
+    private void Request()
+    {
+        if (_missing.IsDefault && !TryFindMissing()) return;
+        if (_missing.IsEmpty)
+        {
+            End(isComplete: true);
+            return;
+        }
+
+        _request = new AcceptsGet(NewRequest(), _missing);
+        Transmit();
+    }
+
+    private bool TryFindMissing()
+    {
+        var keys = accepts.Select(static accept => accept.Key);
+        if (!TryPrefetch(() => PlanFor(ReadLane.Background, Node.View.Ring, keys, withValues: false))) return false;
+        if (ReadLocal(keys) is not { } local)
+        {
+            End(isComplete: false);
+            return false;
+        }
+
+        Node.Budget.ChargeKeys();
+        _missing = [.. keys.Where((_, i) => accepts[i].Accepted > local[i]?.Row.Accepted).Distinct()];
+        return true;
+    }
+
+    // A request keeps its id, so the response to any copy counts.
+    private void Transmit()
+    {
+        Node.Send(peer, _request!);
+        WakeAfter((Node.Settings.TimeoutFor(MaxReplyBytes) * ++_attempts) + Node.View.WayTo(peer));
+    }
+
+    // Returns null if the store fails. A group that is not serving is left out, because it compares once it is.
+    private List<(ConsensusGroup Group, ConsistentRow Row)?>? ReadLocal(IEnumerable<Key> keys)
+    {
+        List<(ConsensusGroup, ConsistentRow)?> rows = [];
+        foreach (var key in keys)
+        {
+            if (GroupOf(Node, key) is not { IsServing: true } group) rows.Add(null);
+            else if (group.Rows.Read(key, out _, mayOmitValue: true) is { } row) rows.Add((group, row));
+            else return null;
+        }
+
+        return rows;
+    }
+
+    private void Vote(ImmutableArray<RowEntry> entries, List<(ConsensusGroup Group, ConsistentRow Row)?> local)
+    {
+        List<StoreChange> changes = [];
+        List<(ConsensusGroup, Key)> rejected = [];
+        foreach (var (entry, own) in entries.Zip(local))
+        {
+            if (own is not var (group, row) || entry.Accepted <= row.Accepted) continue;
+            Node.Scope = new StepScope(group.Id, entry.Key);
+            if (group.Acceptor.Replay(entry, row) is { } change) changes.Add(change);
+            else if (entry.HasValue || row.Exists) rejected.Add((group, entry.Key));
+        }
+
+        Node.Budget.WriteTransferred(changes);
+        Node.WhenDurable(() =>
+        {
+            if (_missing.IsEmpty) End(isComplete: true);
+            else if (!_isStopped) WakeAt(Node.Now);
+        });
+
+        // A round may find damage and end a role, which must not be stored before the votes of that role.
+        foreach (var (group, key) in rejected)
+        {
+            Node.Scope = new StepScope(group.Id, key);
+            group.Proposer.Refresh(key);
+            Node.Budget.OnRepair();
+        }
+    }
+
+    private void End(bool isComplete)
+    {
+        if (_isStopped) return;
+        Stop();
+        onEnd(isComplete);
+    }
+}

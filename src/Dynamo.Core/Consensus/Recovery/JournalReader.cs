@@ -1,0 +1,136 @@
+namespace Dynamo.Core;
+
+/// <summary>Replays what this node has missed from the <see cref="AcceptJournal"/> of each peer that returns.</summary>
+/// <remarks>
+/// It reads one peer at a time, so that a value is sent once. A chosen value is in the journals of a majority, so a
+/// group needs a <see cref="VoterComparison"/> only if that many have a gap or cannot be read. One node's crash
+/// therefore makes no other node read all its rows.
+/// </remarks>
+internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
+{
+    private const int MaxAttempts = 4;
+
+    // The first peer is the one that is being read.
+    private readonly Queue<NodeId> _peers = [];
+    private readonly Dictionary<NodeId, Instant> _lostAt = [];
+
+    // The peers whose journals have had a gap, and those that have failed, since the queue was last empty.
+    private readonly SortedSet<NodeId> _gaps = [], _failed = [];
+    private readonly List<AcceptReplay> _replays = [];
+    private JournalGet? _request;
+    private long _done;
+    private int _attempts, _replaysLeft;
+
+    private NodeId Peer => _peers.Peek();
+
+    public void OnLost(NodeId peer) => _lostAt.TryAdd(peer, Node.Now);
+
+    /// <summary>Notes the return of a peer whose journal is not needed.</summary>
+    public void Forget(NodeId peer) => _lostAt.Remove(peer);
+
+    public void OnNotice(NodeId peer, JournalNotice notice)
+    {
+        if (!_peers.Contains(peer)) OnPeerReturned(peer);
+        if (notice.HasGap && _gaps.Add(peer)) CompareUncovered();
+    }
+
+    public void OnPeerReturned(NodeId peer)
+    {
+        var hasStarted = _request is not null || _done != 0;
+        if (_peers.Skip(hasStarted ? 1 : 0).Contains(peer)) return;
+        OnLost(peer);
+        _peers.Enqueue(peer);
+
+        // The peer may not be sending its accepts to this node yet.
+        if (_peers.Count == 1) WakeAfter(Node.Settings.ReplicaTimeout * 2);
+    }
+
+    public override void OnTimer()
+    {
+        if (_attempts++ == MaxAttempts || !Node.IsReachable(Peer))
+        {
+            EndPeer(isComplete: false);
+            return;
+        }
+
+        _request ??= new JournalGet(NewRequest(), _done, Node.Now - _lostAt.GetValueOrDefault(Peer, Node.Now));
+        Node.Send(Peer, _request);
+        WakeAfter((Node.Settings.ReplicaTimeout * _attempts) + Node.View.WayTo(Peer));
+    }
+
+    public override void OnResponse(NodeId from, Message response)
+    {
+        if (response is not JournalReply page) return;
+        EndRequest();
+
+        // From here on the peer keeps the position, even if this node restarts.
+        _lostAt.Remove(Peer);
+        if (page.HasGap && _gaps.Add(Peer)) CompareUncovered();
+        Report(page.Left);
+        if (page.End == 0) EndPeer(isComplete: true);
+        else Replay(page);
+    }
+
+    private void Replay(JournalReply page)
+    {
+        var ring = Node.View.Ring;
+        var latest = page.Accepts.Reverse().DistinctBy(static accept => accept.Key)
+            .OrderBy(accept => ring.PartitionOf(accept.Key).Index);
+        _done = page.End;
+        foreach (var accepts in latest.Chunk(GroupRows.PageSize))
+            _replays.Add(new AcceptReplay(Node, Peer, accepts, OnReplayed));
+        _replaysLeft = _replays.Count;
+        _replays.ForEach(replay => replay.WakeAt(Node.Now));
+        if (_replaysLeft == 0) WakeAt(Node.Now);
+    }
+
+    private void OnReplayed(bool isComplete)
+    {
+        if (!isComplete) EndPeer(isComplete);
+        else if (--_replaysLeft == 0) WakeAt(Node.Now);
+    }
+
+    // Ends the replays of the previous page.
+    private void Report(int segmentsLeft)
+    {
+        var bytes = _replays.Sum(static replay => replay.Bytes);
+        Node.Effects.Observe(new Observation.TransferProgress(TransferKind.MissedWrites, bytes, segmentsLeft));
+        _replays.Clear();
+    }
+
+    private void EndRequest()
+    {
+        Stop();
+        _request = null;
+        _attempts = 0;
+    }
+
+    private void EndPeer(bool isComplete)
+    {
+        EndRequest();
+        _replays.ForEach(static replay => replay.Stop());
+        if (!isComplete) Report(segmentsLeft: 0);
+        _done = 0;
+        var peer = _peers.Dequeue();
+        if (!isComplete && _failed.Add(peer)) CompareUncovered();
+        if (!isComplete && Node.IsReachable(peer) && !_peers.Contains(peer)) _peers.Enqueue(peer);
+        if (_peers.Count > 0)
+        {
+            WakeAfter(isComplete ? TimeSpan.Zero : Node.Settings.ReplicaTimeout);
+            return;
+        }
+
+        _gaps.Clear();
+        _failed.Clear();
+    }
+
+    private void CompareUncovered()
+    {
+        foreach (var group in Node.Groups.All.Where(static group => group.IsServing))
+        {
+            var voters = group.Configuration.Nodes;
+            var unknown = voters.Count(v => _gaps.Contains(v) || _failed.Contains(v) || !Node.IsReachable(v));
+            if (unknown >= group.Configuration.Majority && voters.Any(_gaps.Contains)) group.Comparison.OnJournalGap();
+        }
+    }
+}
