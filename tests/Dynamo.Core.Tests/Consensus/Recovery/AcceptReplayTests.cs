@@ -42,6 +42,9 @@ public sealed class AcceptReplayTests
         _c.Cluster.Deliver(peer, Behind, late);
         _c.Run(1);
 
+        // Without the first voter, every majority includes the one that has replayed.
+        _c.Cluster.Kill(First);
+        Assert.Equal(hasPlantedBug, _c.RowAt(Behind).HasContent);
         Assert.Equal(hasPlantedBug ? "deleted" : null, _c.Read(Behind));
     }
 
