@@ -4,7 +4,7 @@ namespace Dynamo.Core;
 /// <remarks>After a failed write the <see cref="ConsensusMachine"/> replaces it, together with all groups.</remarks>
 internal sealed class ConsensusNode
 {
-    private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256, MaxReplays = 4;
+    private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256;
 
     private readonly Dictionary<WriteId, (Action? OnDurable, StepScope Scope)> _pendingWrites = [];
 
@@ -27,7 +27,7 @@ internal sealed class ConsensusNode
         RowThrottle = new RowThrottle(this);
         Journal = new AcceptJournal(this, firstPosition: (long)_lastWriteId + 1);
         JournalReader = new JournalReader(this);
-        Replays = new ConcurrencyLimit(this, MaxReplays);
+        Replays = new ConcurrencyLimit(this, AcceptReplay.MaxInFlight);
         Stalled = new StalledRows(this);
         Unpublished = new UnpublishedRows(this);
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);

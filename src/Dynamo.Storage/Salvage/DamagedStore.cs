@@ -205,7 +205,7 @@ internal sealed class DamagedStore : IDisposable
 
     private void ReadMetadata()
     {
-        using var cells = new Statement(_database.Handle, "SELECT name, sum, bytes FROM cell");
+        using var cells = new Statement(_database.Handle, Schema.SelectEssentialMetadata);
         while (cells.Step())
         {
             if (cells.Number(1) == Rows.MetadataChecksum(cells.Text(0), cells.Bytes(2)))

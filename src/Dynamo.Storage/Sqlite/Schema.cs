@@ -188,11 +188,15 @@ internal static class Schema
             throw new StorageOpenException($"{path} is an SQLite database, but not a Dynamo store.");
     }
 
+    /// <summary>The query for all metadata entries, except those that only save a voter work after a restart.</summary>
+    public const string SelectEssentialMetadata = "SELECT name, sum, bytes FROM cell "
+        + "WHERE name NOT GLOB 'accepts/*' AND name NOT GLOB 'clean-stop/*' AND name NOT GLOB 'compared/*'";
+
     /// <summary>Rejects a store with a corrupt metadata entry, which cannot be recovered from elsewhere.</summary>
     /// <exception cref="StorageOpenException">A checksum does not match.</exception>
     public static void CheckMetadataEntries(Connection connection, string path)
     {
-        using var cells = new Statement(connection.Handle, "SELECT name, sum, bytes FROM cell");
+        using var cells = new Statement(connection.Handle, SelectEssentialMetadata);
         while (cells.Step())
             if (cells.Number(1) != Rows.MetadataChecksum(cells.Text(0), cells.Bytes(2)))
                 throw new StorageOpenException(

@@ -119,7 +119,7 @@ public sealed class RollbackTests
         _c.Put(First, "only in the snapshots");
         _c.Run(1);
         var (first, second) = (_c.Cluster.SnapshotDisk(First), _c.Cluster.SnapshotDisk(Second));
-        _c.Cluster.Wire = static (_, _, message) => message is not (PaxosPrepare or PaxosAccept);
+        _c.Cluster.Wire = static (_, _, message) => message is not (PaxosPrepare or PaxosAccept or AcceptsGet);
         _c.Cluster.Start(Third);
         _c.Run(3);
 

@@ -157,6 +157,7 @@ internal sealed class GroupTable : ConsensusTask
         Node.Scope = Scope;
         var hasVoted = !IsLoaded || loaded.Exists(static group => group.Configuration.Epoch > 0);
         if (!IsOpen) Node.Journal.Open(_savedJournal, hasVoted);
+        if (!IsOpen) Node.JournalReader.Open();
         IsOpen = true;
         Node.Budget.Review();
         if (!IsLoaded) WakeAfter(RetryDelay);

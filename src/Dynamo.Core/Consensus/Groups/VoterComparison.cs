@@ -47,6 +47,9 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     public bool IsOwed => _promptAt != Instant.Never || _pass is Pass.Prompt or Pass.Retry || _hasSkippedVoter
         || _failed.Count > 0;
 
+    /// <summary>Whether a pass is due that may find many missed accepts.</summary>
+    public bool IsFillingGap { get; private set; }
+
     /// <summary>Whether a scan of the local rows is scheduled or running.</summary>
     public bool OwesScan => _scanAt != Instant.Never || _pass == Pass.Scan;
 
@@ -56,6 +59,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     /// <summary>Schedules the first pass of a role.</summary>
     public void Start(SavedGroup? saved)
     {
+        IsFillingGap = _bookmark.HasGap;
         ScheduleRoutine(Node.Now);
         WakeAt(_routineAt);
         if (saved is null || _bookmark.HasGap || Group.Settlement.IsNeeded) ScheduleSoon();
@@ -72,6 +76,7 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
     public void OnJournalGap()
     {
         _bookmark.Save(hasGap: true, _bookmark.Cursor);
+        IsFillingGap = true;
         ScheduleSoon();
     }
 
@@ -256,12 +261,14 @@ internal sealed class VoterComparison(ConsensusNode node, ConsensusGroup group) 
         _page = null;
         _cursor = page.LastKey;
         if (_pass == Pass.Routine && !page.IsLast) _bookmark.OnRoutinePage(_cursor);
+        if (_pass == Pass.Prompt && !page.IsLast) _bookmark.Save(hasGap: true, _bookmark.Cursor);
         if (page.IsLast || (_pass == Pass.Retry && _peers.Count == 0)) EndPass(resumeAt);
         else WakeAt(resumeAt);
     }
 
     private void EndPass(Instant resumeAt)
     {
+        if (_pass == Pass.Prompt) IsFillingGap = false;
         var endsCycle = _pass is Pass.Prompt or Pass.Routine;
         if (endsCycle) ScheduleRoutine(resumeAt);
         if (!Group.Settlement.EndPass()) _promptAt = Instant.Min(_promptAt, Soon);

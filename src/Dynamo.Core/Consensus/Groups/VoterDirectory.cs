@@ -33,9 +33,10 @@ internal sealed class VoterDirectory(ConsensusNode node, Action onChanged, Actio
     /// <summary>Notes a peer's session. A new one may come with a new store.</summary>
     public void OnProbe(NodeId from, ulong session)
     {
+        // A peer also probes after each failed write, and misses accepts for as long as its store fails.
+        node.Journal.OnLost(from);
         if (_peers.GetValueOrDefault(from) is not { } probe || probe.Session == session) return;
         probe.Stop();
-        node.Journal.OnLost(from);
         node.Send(node.Self, new VoterRestarted(from));
         Query(from, session);
     }

@@ -103,6 +103,9 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     {
         if (!group.Serves(check.Epoch)) return;
 
+        // Reaping would raise the floor above the inserts that are yet to be replayed, and each would need a round.
+        if (node.JournalReader.IsReading || group.Comparison.IsFillingGap) return;
+
         ImmutableArray<int> vetoed =
             [.. Enumerable.Range(0, check.Tombstones.Length).Where(i => !MayRemove(check.Tombstones[i]))];
 

@@ -34,7 +34,12 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     /// <summary>Whether the table can take another page of tombstones.</summary>
     public bool HasRoom => _dueAt.Count + GroupRows.PageSize <= 2 * MaxTracked;
 
-    public IEnumerable<Key> Keys => _dueAt.Keys;
+    public IEnumerable<Key> Tombstones =>
+        _dueAt.Where(static row => row.Value.IsTombstone).Select(static row => row.Key);
+
+    /// <summary>The values that expire, each with the time at which this voter acts on it.</summary>
+    public IEnumerable<(Key Key, Instant DueAt)> Expiries =>
+        _dueAt.Where(static row => !row.Value.IsTombstone).Select(static row => (row.Key, row.Value.At));
 
     /// <summary>Whether there are tombstones that did not fit in the table.</summary>
     public bool HasOverflowed => !_overflow.IsEmpty;
@@ -79,15 +84,17 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         }
         else
         {
-            RescanBy(dueAt);
+            RescanAt = Instant.Min(RescanAt, dueAt);
+            if (_batch.IsEmpty) WakeBy(dueAt + Interval);
         }
     }
 
-    /// <summary>Notes the expiry time of a value that is not in the table.</summary>
-    public void RescanBy(Instant dueAt)
+    /// <summary>Fills the empty table with the expiry times from before a clean stop.</summary>
+    public void Restore(SavedGroup saved)
     {
-        RescanAt = Instant.Min(RescanAt, dueAt);
-        if (_batch.IsEmpty) WakeBy(dueAt + Interval);
+        RescanAt = saved.RescanAt;
+        foreach (var (key, dueAt) in saved.Expiries) _dueAt[key] = (dueAt, IsTombstone: false);
+        WakeBy(saved.Expiries.Select(static value => value.DueAt).Aggregate(RescanAt, Instant.Min) + Interval);
     }
 
     /// <summary>Notes a row that a scan has found.</summary>

@@ -22,7 +22,7 @@ internal sealed class AcceptJournal(ConsensusNode node, long firstPosition) : Co
     // The position at which each peer last finished, in case the response that told it so is lost.
     private readonly Dictionary<NodeId, long> _finishedAt = [];
 
-    // A write on a full disk would make the node reload its groups, so slots are swept only beside other writes.
+    // Sweeps wait for the first accept. On a full disk, each would otherwise fail and cause the next reload.
     private bool _hasAccepted;
 
     private TimeSpan Interval => Node.Settings.ReplicaTimeout * 10;

@@ -15,12 +15,16 @@ namespace Dynamo.Core;
 internal sealed class AcceptReplay(
     ConsensusNode node, NodeId peer, IReadOnlyList<KeyBallot> accepts, Action<bool> onEnd) : ConsensusTask(node)
 {
-    private const int MaxAttempts = 6, MaxReplyBytes = 512 << 10;
+    public const int MaxInFlight = 4;
+
+    private const int MaxAttempts = 4, MaxRounds = 8, MaxReplyBytes = 512 << 10;
+
+    private readonly List<(ConsensusGroup Group, Key Key, Ballot Accepted)> _rejected = [];
 
     // The keys that are left to fetch, or the default before the local rows have been read.
     private ImmutableArray<Key> _missing;
     private AcceptsGet? _request;
-    private int _attempts;
+    private int _attempts, _rounds;
     private bool _isStopped;
 
     /// <summary>The size of the rows received so far.</summary>
@@ -67,6 +71,8 @@ internal sealed class AcceptReplay(
 
     public override void OnTimer()
     {
+        // A read may have ended the role, and with it this task, before the timer was set.
+        if (_isStopped) return;
         if (!Node.IsReachable(peer) || _attempts == MaxAttempts) End(isComplete: false);
         else if (_request is not null) Transmit();
         else if (!Node.MayStartBackgroundRound || Node.IsStoreOverloaded) WakeAfter(Node.Settings.ReplicaTimeout / 10);
@@ -102,7 +108,7 @@ internal sealed class AcceptReplay(
         if (_missing.IsDefault && !TryFindMissing()) return;
         if (_missing.IsEmpty)
         {
-            End(isComplete: true);
+            RepairRejected();
             return;
         }
 
@@ -129,7 +135,7 @@ internal sealed class AcceptReplay(
     private void Transmit()
     {
         Node.Send(peer, _request!);
-        WakeAfter((Node.Settings.TimeoutFor(MaxReplyBytes) * ++_attempts) + Node.View.WayTo(peer));
+        WakeAfter((Node.Settings.TimeoutFor(MaxInFlight * MaxReplyBytes) * ++_attempts) + Node.View.WayTo(peer));
     }
 
     // Returns null if the store fails. A group that is not serving is left out, because it compares once it is.
@@ -149,29 +155,45 @@ internal sealed class AcceptReplay(
     private void Vote(ImmutableArray<RowEntry> entries, List<(ConsensusGroup Group, ConsistentRow Row)?> local)
     {
         List<StoreChange> changes = [];
-        List<(ConsensusGroup, Key)> rejected = [];
         foreach (var (entry, own) in entries.Zip(local))
         {
             if (own is not var (group, row) || entry.Accepted <= row.Accepted) continue;
             Node.Scope = new StepScope(group.Id, entry.Key);
             if (group.Acceptor.Replay(entry, row) is { } change) changes.Add(change);
-            else if (entry.HasValue || row.Exists) rejected.Add((group, entry.Key));
+            else if (entry.HasValue || row.Exists) _rejected.Add((group, entry.Key, entry.Accepted));
         }
 
         Node.Budget.WriteTransferred(changes);
         Node.WhenDurable(() =>
         {
-            if (_missing.IsEmpty) End(isComplete: true);
+            if (_missing.IsEmpty && _rejected.Count == 0) End(isComplete: true);
             else if (!_isStopped) WakeAt(Node.Now);
         });
+    }
 
-        // A round may find damage and end a role, which must not be stored before the votes of that role.
-        foreach (var (group, key) in rejected)
+    // A round may fail, so the page is done only once the rows have changed, or a comparison has taken them over.
+    private void RepairRejected()
+    {
+        _rejected.RemoveAll(static missed => !missed.Group.IsServing
+            || missed.Group.Rows.Read(missed.Key, out _, mayOmitValue: true)?.Accepted >= missed.Accepted);
+        if (_rejected.Count == 0 || _rounds == MaxRounds)
+        {
+            foreach (var group in _rejected.Select(static missed => missed.Group).Distinct())
+                if (group.IsServing) group.Comparison.OnJournalGap();
+            if (_rounds == 0) End(isComplete: true);
+            else Node.WhenDurable(() => End(isComplete: true));
+            return;
+        }
+
+        foreach (var (group, key, _) in _rejected)
         {
             Node.Scope = new StepScope(group.Id, key);
             group.Proposer.Refresh(key);
-            Node.Budget.OnRepair();
         }
+
+        // A round stores the row twice on every voter.
+        Node.Budget.Transfers.Charge(6 * _rejected.Count, bytes: 0, Node.Now);
+        WakeAfter(Node.Backoff(_rounds++, Node.Settings.ReplicaTimeout / 10, Node.Settings.RequestTimeout));
     }
 
     private void End(bool isComplete)

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Dynamo.Core;
 
 /// <summary>The memory that a voter saves when it stops cleanly, so that its next start need not scan rows.</summary>
@@ -42,12 +40,11 @@ internal sealed record CleanStop(byte[] Journal, Dictionary<GroupId, SavedGroup>
         var tracked = node.Stalled.Keys.Concat(node.Unpublished.Keys).ToLookup(node.Groups.Find);
         foreach (var group in node.Groups.All.Where(static group => group.IsServing && !group.Comparison.IsOwed))
         {
+            if (node.JournalReader.HasOpenGap(group)) continue;
             var needsScan = group.Comparison.OwesScan || group.Reaper.HasOverflowed || to.Length > MaxBytes;
             to.Text(group.Id.Type);
             to.Count(group.Id.Partition.Index);
-            to.Bool(needsScan);
-            to.Signed(group.Reaper.RescanAt.Microseconds);
-            WireCodec.Keys(to, needsScan ? [] : [.. tracked[group].Union(group.Reaper.Keys).Union(group.Saved.Keys)]);
+            (needsScan ? SavedGroup.Unknown : SavedGroup.Of(group, tracked[group])).Write(to);
         }
 
         to.Fixed64(StableHash.Of(to.Written, FingerprintOf(node)));
@@ -89,7 +86,7 @@ internal sealed record CleanStop(byte[] Journal, Dictionary<GroupId, SavedGroup>
         {
             var type = from.Text(TypedBucket.MaxSentTypeBytes);
             var id = new GroupId(type, new PartitionId(from.Count(PartitionId.MaxCount - 1)));
-            saved.Groups[id] = new SavedGroup(from.Bool(), new Instant(from.Signed()), WireCodec.Keys(ref from));
+            saved.Groups[id] = SavedGroup.Read(ref from);
         }
 
         return from.Failed ? null : saved;
@@ -103,14 +100,4 @@ internal sealed record CleanStop(byte[] Journal, Dictionary<GroupId, SavedGroup>
         foreach (var peer in node.View.Peers.Order()) to.Number(PeerMarks.Load(node.Store, peer).Own);
         return StableHash.Of(to.Written);
     }
-}
-
-/// <summary>A group's part of a <see cref="CleanStop"/>.</summary>
-/// <param name="NeedsScan">Whether the keys are unknown, so that only a scan of the local rows finds them.</param>
-/// <param name="RescanAt">The <see cref="TombstoneReaper.RescanAt"/>.</param>
-/// <param name="Keys">The keys of the rows that need later work; see <see cref="ConsensusGroup.TrackIfNew"/>.</param>
-internal sealed record SavedGroup(bool NeedsScan, Instant RescanAt, ImmutableArray<Key> Keys)
-{
-    /// <summary>The state of every group after a crash.</summary>
-    public static readonly SavedGroup Unknown = new(NeedsScan: true, Instant.Never, []);
 }

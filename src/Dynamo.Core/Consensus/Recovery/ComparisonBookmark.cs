@@ -21,7 +21,7 @@ internal sealed class ComparisonBookmark
         Cursor = keys.FirstOrDefault();
     }
 
-    /// <summary>Whether the journals have had a gap that no pass has covered yet.</summary>
+    /// <summary>Whether accepts may be missing that no journal lists, so that a prompt pass must finish.</summary>
     public bool HasGap { get; private set; }
 
     /// <summary>The key after which the routine pass continues, or null to begin one.</summary>

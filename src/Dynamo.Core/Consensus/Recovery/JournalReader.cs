@@ -8,20 +8,35 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 {
-    private const int MaxAttempts = 4;
+    private const int MaxAttempts = 4, MaxPageBytes = 256 << 10;
 
     // The first peer is the one that is being read.
     private readonly Queue<NodeId> _peers = [];
+
+    // The peers from which no page has arrived since they were lost.
     private readonly Dictionary<NodeId, Instant> _lostAt = [];
 
-    // The peers whose journals have had a gap, and those that have failed, since the queue was last empty.
+    // The peers whose journals have had a gap, and those that have failed, until the other journals are read.
     private readonly SortedSet<NodeId> _gaps = [], _failed = [];
     private readonly List<AcceptReplay> _replays = [];
     private JournalGet? _request;
     private long _done;
     private int _attempts, _replaysLeft;
 
+    /// <summary>Whether a responsive peer has a journal that is unread.</summary>
+    public bool IsReading => _peers.Any(peer => !_failed.Contains(peer));
+
     private NodeId Peer => _peers.Peek();
+
+    /// <summary>Notes that every journal is unread, when the groups are first loaded.</summary>
+    public void Open()
+    {
+        foreach (var peer in Node.View.Peers) OnLost(peer);
+    }
+
+    /// <summary>Returns whether a group has met a gap, for which an unread journal has yet to make up.</summary>
+    public bool HasOpenGap(ConsensusGroup group) => group.Configuration.Nodes.Any(_gaps.Contains)
+        && group.Configuration.Nodes.Any(voter => !_gaps.Contains(voter) && _lostAt.ContainsKey(voter));
 
     public void OnLost(NodeId peer) => _lostAt.TryAdd(peer, Node.Now);
 
@@ -55,7 +70,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 
         _request ??= new JournalGet(NewRequest(), _done, Node.Now - _lostAt.GetValueOrDefault(Peer, Node.Now));
         Node.Send(Peer, _request);
-        WakeAfter((Node.Settings.ReplicaTimeout * _attempts) + Node.View.WayTo(Peer));
+        WakeAfter((Node.Settings.TimeoutFor(MaxPageBytes) * _attempts) + Node.View.WayTo(Peer));
     }
 
     public override void OnResponse(NodeId from, Message response)
@@ -65,7 +80,8 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
 
         // From here on the peer keeps the position, even if this node restarts.
         _lostAt.Remove(Peer);
-        if (page.HasGap && _gaps.Add(Peer)) CompareUncovered();
+        var isFirstPage = !_failed.Remove(Peer) && _done == 0;
+        if (page.HasGap && (_gaps.Add(Peer) || isFirstPage)) CompareUncovered();
         Report(page.Left);
         if (page.End == 0) EndPeer(isComplete: true);
         else Replay(page);
@@ -120,7 +136,7 @@ internal sealed class JournalReader(ConsensusNode node) : ConsensusTask(node)
             return;
         }
 
-        _gaps.Clear();
+        if (!Node.Groups.All.Any(group => group.IsServing && HasOpenGap(group))) _gaps.Clear();
         _failed.Clear();
     }
 

@@ -12,7 +12,7 @@ internal sealed class SavedKeys(ConsensusNode node, ConsensusGroup group) : Cons
 
     public void Start(SavedGroup saved)
     {
-        group.Reaper.RescanBy(saved.RescanAt);
+        group.Reaper.Restore(saved);
         _keys = new Queue<Key>(saved.Keys);
         Schedule();
     }

@@ -111,6 +111,66 @@ public sealed class AcceptJournalTests
         Assert.DoesNotContain(sent, IsPageRequest);
     }
 
+    [Fact]
+    public void Missed_deletes_do_not_turn_a_slow_replay_of_inserts_into_rounds()
+    {
+        Miss(50);
+        foreach (var key in _keys[..10]) _c.Put(Peers[0], null, key);
+        _c.Cluster.Wire = static (_, _, message) => message is not AcceptsGet;
+        _c.Cluster.Start(Behind);
+        _c.Run(8);
+
+        Assert.Empty(_c.Capture(() => _c.Run(30)).OfType<PaxosPrepare>());
+        Assert.Equal(40, _keys.Count(key => _c.RowAt(Behind, key).Exists));
+    }
+
+    [Fact]
+    public void Gaps_that_are_reported_apart_add_up()
+    {
+        Miss(50);
+        RestartPeers(crashes: 2);
+        _c.Cluster.Wire = (from, _, message) => from != Peers[1] || message is not (VoterProbeReply or JournalNotice);
+        _c.Cluster.Start(Behind);
+        _c.Run(10);
+
+        _c.Capture(() => _c.Run(20));
+
+        Assert.Equal(0, Missing);
+    }
+
+    [Fact]
+    public void Writes_that_a_full_disk_has_rejected_are_repaired_after_a_restart()
+    {
+        _c.Cluster.InterceptWrite =
+            (node, changes) => node == Behind && changes.Count > 0 ? new WriteResult("The disk is full.") : null;
+        PutKeys(50);
+        _c.Cluster.Kill(Behind);
+        _c.Cluster.InterceptWrite = static (_, _) => null;
+        Assert.Equal(50, Missing);
+
+        Return();
+
+        Assert.Equal(0, Missing);
+    }
+
+    [Fact]
+    public void A_rejected_row_is_repaired_although_its_first_rounds_fail()
+    {
+        Miss(1);
+        var promise = ConsistentRow.None with { Promised = Ballot.Of(epoch: 1, round: 100, voter: 0) };
+        var put = new StoreChange.PutRecord(_c.Cluster.Ring.PartitionOf(_keys[0]), _keys[0], promise.ToStored());
+        _c.Cluster.Store(Behind).Enqueue([put], static _ => { });
+        _c.Cluster.Wire = static (_, _, message) => message is not (PaxosPrepare or TombstoneCheck);
+        _c.Cluster.Start(Behind);
+        _c.Run(60);
+        Assert.Equal(1, Missing);
+
+        _c.Cluster.Wire = static (_, _, message) => message is not TombstoneCheck;
+        _c.Run(20);
+
+        Assert.Equal(0, Missing);
+    }
+
     private bool HasStoredJournal(NodeId node) => Enumerable.Range(0, 32)
         .Any(slot => _c.Cluster.Store(node).Cell(JournalSegments.MetadataName(slot)) is { IsEmpty: false });
 

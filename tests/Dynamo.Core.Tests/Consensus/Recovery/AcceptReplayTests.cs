@@ -28,6 +28,13 @@ public sealed class AcceptReplayTests
         _c.Put(First, "deleted");
         var (peer, late) = StartAndHoldReplay();
         _c.Put(First, null);
+        _c.Run(0.1);
+
+        // A voter postpones reaping while it reads a journal, but safety must not depend on that.
+        var (key, epoch) = (ConsistentCluster.Key, Report.Configuration.Epoch);
+        var group = new GroupId(ConsistentCluster.Type, _c.Cluster.Ring.PartitionOf(key));
+        var remove = new TombstoneRemove(group, epoch, [new Tombstone(key, _c.RowAt(First).Accepted)]);
+        foreach (var node in _c.Owners) _c.Cluster.Deliver(node, node, remove);
         _c.RunUntil(() => _c.Owners.All(node => !_c.RowAt(node).Exists));
         if (isInNextEpoch)
         {
