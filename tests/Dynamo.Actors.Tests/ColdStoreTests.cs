@@ -63,6 +63,26 @@ public sealed class ColdStoreTests : IAsyncLifetime
         Assert.True(blocking.Count == 0, string.Join("\n\n", blocking));
     }
 
+    [Fact]
+    public async Task A_missed_write_is_replayed_from_the_journals_that_clean_stops_have_saved()
+    {
+        await Eventually("the type exists", async () =>
+            await _cluster[1].SetProperties(TypedBucket.OfType(Type), new() { Consistent = true }) is "");
+        await Eventually(() => _stores.All(node => _cluster[node.Key].View is { ConsistentTypes.IsEmpty: false } view
+            && !NodeData.IsRefilling(view, node.Value)));
+        await Stop(3);
+        await Expect<Stored>(1, Write(0, Tagged));
+        await Stop(1);
+        await Stop(2);
+
+        // No comparison starts in time to find the write.
+        _cluster.Settings = _cluster.Settings with { SyncAfterReturn = TimeSpan.FromHours(1) };
+        await _cluster.StartAll();
+
+        await Eventually(() => Has(3, 0));
+        Assert.DoesNotContain(_blockingReads, static at => at.Contains(nameof(AcceptReplay), StringComparison.Ordinal));
+    }
+
     private static Key KeyOf(int i) => Key.OfSorted(Type, "b", "p", $"{i}");
 
     private static ConsistentWriteRequest Write(int i, Value? value) =>

@@ -107,6 +107,18 @@ public sealed class SqliteDamageTests : IDisposable
         AssertOpenFails($"{_folder.Database} is damaged: the metadata entry 'founding' fails its checksum. {StoreSalvage.AdviceFor(_folder.Database)}");
     }
 
+    [Theory]
+    [InlineData("accepts/0")]
+    [InlineData("clean-stop/0")]
+    [InlineData("compared/0/accounts")]
+    public void A_corrupt_entry_that_only_saves_work_fails_only_its_own_read(string name)
+    {
+        Fill(engine => engine.Store(new StoreChange.PutCell(name, new byte[] { 1, 2 })));
+        Sql("UPDATE cell SET bytes = x'0103'");
+        using var engine = SqliteEngine.Open(_folder.Options);
+        Assert.Throws<StoreFailedException>(() => engine.Cell(name));
+    }
+
     [Fact]
     public void A_corrupt_page_fails_reads_with_a_status_instead_of_an_exception()
     {

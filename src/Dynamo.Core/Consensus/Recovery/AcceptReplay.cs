@@ -174,6 +174,9 @@ internal sealed class AcceptReplay(
     // A round may fail, so the page is done only once the rows have changed, or a comparison has taken them over.
     private void RepairRejected()
     {
+        var keys = _rejected.ConvertAll(static missed => missed.Key);
+        if (keys.Count > 0
+            && !TryPrefetch(() => PlanFor(ReadLane.Background, Node.View.Ring, keys, withValues: false))) return;
         _rejected.RemoveAll(static missed => !missed.Group.IsServing
             || missed.Group.Rows.Read(missed.Key, out _, mayOmitValue: true)?.Accepted >= missed.Accepted);
         if (_rejected.Count == 0 || _rounds == MaxRounds)
