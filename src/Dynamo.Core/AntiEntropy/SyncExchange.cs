@@ -148,6 +148,9 @@ internal sealed class SyncExchange
     /// <summary>Returns whether the exchange is waiting for this response to a tree or leaf request.</summary>
     public bool Awaits(NodeId from, RequestId id) => SideOf(from, id) is not null;
 
+    /// <summary>Ends the exchange, so that it starts again shortly.</summary>
+    public void Postpone() => End ??= SyncEnd.NotReady;
+
     public void TimeOut() => End ??= SyncEnd.Failed;
 
     private Side? SideOf(NodeId from, RequestId id) =>
@@ -236,6 +239,7 @@ internal sealed class SyncExchange
 
         // An empty page with a cursor is not the end: the rest of the partition has not been scanned.
         side.IsDone = reply.Cursor is null && (reply.Last || reply.Entries.IsEmpty);
+        side.IsSparse = reply.Cursor is not null;
         side.After = reply.Cursor ?? side.After;
         Advance(effects);
     }
@@ -258,7 +262,7 @@ internal sealed class SyncExchange
 
         if (_differing.Count < MaxQueuedKeys)
             foreach (var side in (ReadOnlySpan<Side>)[_local, _remote])
-                if (!side.CanCompare && side.PendingId == default) RequestLeaves(side, effects);
+                if (side.NeedsPage && side.PendingId == default) RequestLeaves(side, effects);
         EndWhenNothingIsLeft();
     }
 
@@ -312,8 +316,12 @@ internal sealed class SyncExchange
         public Queue<LeafEntry> Entries { get; } = new();
         public Key? After { get; set; }
         public bool IsDone { get; set; }
+        public bool IsSparse { get; set; }
         public bool CanCompare => Entries.Count > 0 || IsDone;
         public bool IsExhausted => Entries.Count == 0 && IsDone;
+
+        // Sparse pages take long to scan, so the two sides must not wait for each other.
+        public bool NeedsPage => !CanCompare || (IsSparse && Entries.Count < PageEntries);
     }
 
     // Lacking is the side that does not have the key at all, if any.

@@ -200,7 +200,7 @@ public sealed class SyncWorker : INodeMachine
             {
                 RecordBytes = _recordBytes,
                 IsHandover = IsHandover(pair),
-                CopyAbove = MayCopy(pair) && !_copies.HasCopied(pair) ? _settings.SyncWindow : int.MaxValue,
+                CopyAbove = CopyThresholdOf(pair),
             };
             _timeoutAt = now + ResponseTimeout;
             _exchange.Start(effects);
@@ -244,6 +244,9 @@ public sealed class SyncWorker : INodeMachine
     private bool IsHandover(SyncPair pair) => _transfers.Contains(pair) && !_transfers.IsGain(pair)
         && !_view!.Ring.PreferenceList(pair.Partition, pair.NVal).Contains(_self);
 
+    private int CopyThresholdOf(SyncPair pair) =>
+        MayCopy(pair) && !_copies.HasCopied(pair) ? _settings.SyncWindow : int.MaxValue;
+
     private bool MayCopy(SyncPair pair) => _view!.SpokenLevel >= CopyGet.Level && _view.IsReachable(pair.Peer)
         && (_transfers.IsGain(pair) || _refills.Contains(pair));
 
@@ -271,6 +274,9 @@ public sealed class SyncWorker : INodeMachine
     {
         if (_exchange is null) return;
         _resumeAt = Instant.Never;
+        // An empty node may learn the protocol level only after it has begun to fetch a large replica key by key.
+        if (_exchange.CopyAbove == int.MaxValue && _exchange.Leaves > CopyThresholdOf(_exchange.Pair))
+            _exchange.Postpone();
         var window = _settings.SyncWindow;
         if (_exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity((window / 2) + 1) && HasTokens(_exchange.Waiting, now))
             for (; _exchange is { End: null, Waiting: > 0 } && _exchange.HasCapacity(window) && _tokens >= 1; _tokens--)

@@ -28,8 +28,14 @@ public class LargePartitionTests
 
     [Fact]
     [Trait("Speed", "Slow")]
-    public void Keys_are_repaired_although_a_scan_outlasts_the_response_timeout() =>
+    public void Keys_are_repaired_although_a_scan_outlasts_the_response_timeout()
+    {
+        var began = _cluster.Now;
         AssertRepairsLastTwo(Keys("carts").Take(450_000));
+
+        // The build and the listing take 11 s each, if both replicas scan at the same time.
+        Assert.InRange((_cluster.Now - began).TotalSeconds, 22, 27);
+    }
 
     [Fact]
     public void An_empty_page_with_a_cursor_does_not_end_the_listing()

@@ -110,6 +110,17 @@ public class ReplicaCopyTests
     }
 
     [Fact]
+    public void A_refill_switches_to_pages_once_the_node_has_learned_the_protocol_level()
+    {
+        Fill(2_000, Quiet with { SyncKeysPerSecond = 50 });
+        var record = _cluster.Wire;
+        _cluster.Wire = (from, to, message) =>
+            record(from, to, message) && (message is not MembershipDigest { ClusterId: "" } || RowsOf(Empty) > 0);
+        AssertRefills(2_000);
+        Assert.InRange(RowsSent, 1_500, 1_999);
+    }
+
+    [Fact]
     public void A_busy_source_slows_the_copy_down()
     {
         Fill(4_000);

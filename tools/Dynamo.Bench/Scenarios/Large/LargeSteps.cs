@@ -63,9 +63,9 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     private async Task<Sample> Restart(Func<int, Task> stop)
     {
         await cluster.Settle();
-        var (peers, clock) = (cluster.UsageOf(0, 1), Stopwatch.StartNew());
+        var clock = Stopwatch.StartNew();
         await cluster.Serve(stop(Subject));
-        var stopping = clock.Elapsed.TotalSeconds;
+        var (peers, stopping) = (cluster.UsageOf(0, 1), clock.Elapsed.TotalSeconds);
         await Task.Delay(Downtime, cancel);
         await Task.WhenAll(cluster.Start(Subject), Task.Delay(TimeSpan.FromSeconds(env.Seconds), cancel));
         return new Sample("", ("stop_seconds", stopping)).With(Costs(Subject, peers));
