@@ -54,10 +54,10 @@ public sealed class GroupTransferTests
         Assert.IsType<Stored>(c.Cluster.Execute(c.Owners[0], new AcceptLossRequest(ConsistentCluster.Type)));
         c.Settle();
 
-        c.Restart(c.Owners[2], wipe: true);
+        c.Restart(c.Owners[0], wipe: true);
         c.Run(20);
 
-        Assert.Contains(keys, key => c.RowAt(c.Owners[2], key).Exists);
+        Assert.Contains(keys, key => c.RowAt(c.Owners[0], key).Exists);
     }
 
     [Theory]
