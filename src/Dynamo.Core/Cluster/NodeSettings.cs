@@ -39,7 +39,7 @@ public sealed record NodeSettings
     public TimeSpan BackgroundTarget { get; init; } = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The bytes per second that transfers get under any load; 4 MiB by default.</summary>
-    internal long MinTransferRate { get; init; } = 4 << 20;
+    internal long MinTransferRate { get; init; } = 1 << 20;
 
     /// <summary>The maximum bytes per second of transfers, which overrides the minimum; 256 MiB by default.</summary>
     internal long MaxTransferRate { get; init; } = 256 << 20;

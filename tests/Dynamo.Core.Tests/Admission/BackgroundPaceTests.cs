@@ -124,10 +124,10 @@ public class BackgroundPaceTests
         FeedBusy(Settings.BackgroundTarget * 5, windows: 10);
         Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
         FeedBusy(Settings.BackgroundTarget * 6, windows: 1);
-        Assert.Equal(32 << 20, _pace.TransferRate);
+        Assert.Equal(16 << 20, _pace.TransferRate);
         FeedBusy(Settings.BackgroundTarget * 6, windows: 20);
         Assert.Equal(Settings.MinTransferRate, _pace.TransferRate);
-        FeedBusy(TimeSpan.Zero, windows: 40);
+        FeedBusy(TimeSpan.Zero, windows: 48);
         Assert.Equal(Settings.MaxTransferRate, _pace.TransferRate);
     }
 
