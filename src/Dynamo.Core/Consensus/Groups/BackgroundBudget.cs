@@ -40,6 +40,9 @@ internal sealed class BackgroundBudget : ConsensusTask
 
     public TransferThrottle Transfers { get; }
 
+    /// <summary>The time that the latest vote took to become durable.</summary>
+    public TimeSpan LastVoteDelay { get; private set; }
+
     /// <summary>Whether pages are delayed on purpose, so that a slow copy is no sign of a fault.</summary>
     public bool IsPacing => Node.BackgroundShare() < 1 || Transfers.Next > Node.Now;
 
@@ -72,6 +75,7 @@ internal sealed class BackgroundBudget : ConsensusTask
     /// <summary>Records the time that a vote took, for this node's clients or for those of its peers.</summary>
     public void OnVote(TimeSpan delay)
     {
+        LastVoteDelay = delay;
         _pace.OnLag(delay, Node.Store.Backlog, Node.Now);
         if (!IsPaceReported) Review();
     }

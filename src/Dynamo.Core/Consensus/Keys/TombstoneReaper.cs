@@ -9,7 +9,7 @@ namespace Dynamo.Core;
 /// </remarks>
 internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) : ConsensusTask(node)
 {
-    private const int MaxTracked = 10_000, MaxBatch = 256;
+    private const int MaxTracked = 10_000, MaxBatch = 256, SyncsPerRead = 6;
 
     // Range reads pay for every tombstone that they pass, so beyond this number the oldest are reaped early.
     private const int MaxWaiting = 2_048;
@@ -64,7 +64,7 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
     {
         var isTombstone = !row.HasContent;
         var dueAt = !row.Exists ? Instant.Never
-            : isTombstone ? (Reaps ? Node.Now + Node.Settings.ReapAfter : Instant.Never)
+            : isTombstone ? (Reaps ? Node.Now + GraceFor(row) : Instant.Never)
             : row.ExpiresAt + Node.Settings.MaxClockSkew;
 
         // Values that expire in the future get only half of the table, so that they cannot crowd out the rest.
@@ -167,6 +167,13 @@ internal sealed class TombstoneReaper(ConsensusNode node, ConsensusGroup group) 
         for (var i = 0; i < batch.Length; i++)
             if (_vetoed.Contains(i) && Node.MayStartBackgroundRound) group.Proposer.Refresh(batch[i].Key);
     }
+
+    // A read of several absent keys starts again if a vacancy is reaped, so on a slow disk it might never end.
+    private TimeSpan GraceFor(ConsistentRow row) =>
+        row.Record.Siblings is [{ Timestamp: 0 }]
+        && Node.Budget.LastVoteDelay * SyncsPerRead > Node.Settings.ReapAfter + Interval
+            ? Node.Settings.ReapAfter + Node.Settings.RequestTimeout
+            : Node.Settings.ReapAfter;
 
     private bool Forget(Key key)
     {
