@@ -6,7 +6,10 @@ namespace Dynamo.Node.Tests;
 
 /// <summary>Processes that take part in a transfer are killed in the middle of it. Section 4.9 of the paper.</summary>
 public sealed class TransferKillTests(ITestOutputHelper output) : MembershipChangeTestBase(
-    output, new NodeProcesses(output, nodes: 3, more: 1, "dynamo.anti-entropy.keys-per-second=40", "dynamo.anti-entropy.window=16"), 3)
+    output,
+    new NodeProcesses(
+        output, nodes: 3, more: 1, "dynamo.anti-entropy.keys-per-second=40", "dynamo.anti-entropy.window=16"),
+    3)
 {
     private const int Joiner = 3, Source = 1;
 

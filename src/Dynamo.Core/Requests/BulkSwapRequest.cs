@@ -7,5 +7,5 @@ namespace Dynamo.Core;
 /// <see cref="Stored"/> means that all keys were replaced. After any other outcome, each may or may not be, so the
 /// caller must continue key by key. It is not recorded in change logs, and is never serialized.
 /// </remarks>
-/// <param name="Rows">Distinct keys of one bucket, with the version to replace and the value, or null to delete.</param>
+/// <param name="Rows">Distinct keys of one bucket, with the version to replace and the value; null deletes.</param>
 internal sealed record BulkSwapRequest(ImmutableArray<(Key Key, long Version, Value? Value)> Rows) : ClientRequest;

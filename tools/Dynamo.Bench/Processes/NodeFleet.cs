@@ -98,7 +98,8 @@ internal sealed class NodeFleet : ILoadTarget, IAsyncDisposable
         [
             $"dynamo.node.name={Testbed.NameOf(node)}", $"dynamo.http.host={_bed.Host(node)}",
             $"dynamo.http.port={_bed.HttpPort(node)}", "dynamo.http.token=",
-            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}", $"dynamo.cluster.members=[{members}]",
+            $"dynamo.storage.folder={FolderOf(node)}", $"dynamo.storage.engine={Engine}",
+            $"dynamo.cluster.members=[{members}]",
             $"dynamo.cluster.name={_name}", .. _place.NodeSettings, .. LaterSettings,
         ];
         if (_place.ServesDynamoDb) settings.AddRange(_bed.DynamoDbSettings(node));
