@@ -45,6 +45,8 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
                     return AsNumber().Size;
                 case AttributeType.BOOL or AttributeType.NULL:
                     return 1;
+                case AttributeType.L when NumberLists.SizeOf(bytes.Span) is { } numbers:
+                    return DocumentOverhead + numbers;
                 case AttributeType.L:
                     foreach (var element in Elements) size += 1 + element.Size;
                     return DocumentOverhead + size;
@@ -133,6 +135,7 @@ internal readonly struct AttributeValue(AttributeType type, ReadOnlyMemory<byte>
         if (levels < 1) return true;
         if (type == AttributeType.L)
         {
+            if (levels > 1 && NumberLists.Count(bytes.Span) >= 0) return false;
             foreach (var element in Elements)
                 if (element.IsDeeperThan(levels - 1)) return true;
         }

@@ -10,7 +10,7 @@ namespace Dynamo.DynamoDb;
 /// digit, plus 130; and the digits in pairs, each pair plus 1, without trailing zeros. Zero is only a sign byte. A
 /// negative number has every byte after the sign inverted, and ends with FF so that -1 sorts after -1.5.
 /// </remarks>
-internal readonly struct Number(ReadOnlyMemory<byte> bytes)
+internal readonly partial struct Number(ReadOnlyMemory<byte> bytes)
 {
     /// <summary>The length of the longest text: a sign, "0.", 129 zeros and 38 digits.</summary>
     public const int MaxTextLength = 170;
@@ -28,16 +28,7 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
     public ReadOnlyMemory<byte> Bytes => bytes;
 
     /// <summary>Gets the size that DynamoDB counts: it stores base-100 digits, aligned on the decimal point.</summary>
-    public int Size
-    {
-        get
-        {
-            var count = Unpack(stackalloc byte[MaxDigits], out var exponent);
-            if (count == 0) return 1;
-            var padding = exponent % 2 == 0 ? 1 : 0;
-            return 1 + ((padding + count + 1) / 2) + (IsNegative ? 1 : 0);
-        }
-    }
+    public int Size => SizeOf(bytes.Span);
 
     private bool IsNegative => bytes.Span[0] == NegativeSign;
 
@@ -85,22 +76,7 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
 
     /// <summary>Writes the number without an exponent, and returns the length of the text.</summary>
     /// <param name="text">A buffer of at least <see cref="MaxTextLength"/> bytes.</param>
-    public int Format(Span<byte> text)
-    {
-        Span<byte> digits = stackalloc byte[MaxDigits];
-        var count = Unpack(digits, out var exponent);
-        var length = 0;
-        if (IsNegative) text[length++] = (byte)'-';
-        var lowest = Math.Min(exponent - count + 1, 0);
-        for (var power = Math.Max(exponent, 0); power >= lowest; power--)
-        {
-            if (power == -1) text[length++] = (byte)'.';
-            var index = exponent - power;
-            text[length++] = (byte)('0' + (index >= 0 && index < count ? digits[index] : 0));
-        }
-
-        return length;
-    }
+    public int Format(Span<byte> text) => Format(bytes.Span, text);
 
     public override string ToString()
     {
@@ -166,31 +142,14 @@ internal readonly struct Number(ReadOnlyMemory<byte> bytes)
         "The parameter cannot be converted to a numeric value"
         + (text.IsEmpty ? "" : ": " + Encoding.UTF8.GetString(text)));
 
-    private static bool IsWellFormed(ReadOnlySpan<byte> stored)
-    {
-        if (stored is [ZeroSign]) return true;
-        if (stored is not ([PositiveSign, _, _, ..] or [NegativeSign, _, _, .., Inverted])) return false;
-        var mask = stored[0] == NegativeSign ? Inverted : 0;
-        var pairs = mask == 0 ? stored[2..] : stored[2..^1];
-        foreach (var pair in pairs)
-        {
-            if ((pair ^ mask) is < 1 or > 100) return false;
-        }
-
-        return pairs.Length <= MaxDigits / 2 && (pairs[0] ^ mask) > 10 && (pairs[^1] ^ mask) > 1;
-    }
-
     // Returns the number of significant digits, which is 0 for zero.
     private int Unpack(Span<byte> digits, out int exponent)
     {
-        var stored = bytes.Span;
-        if (!IsWellFormed(stored)) throw ValueEncoding.Corrupt();
-        exponent = 0;
-        if (stored[0] == ZeroSign) return 0;
-        var mask = IsNegative ? Inverted : 0;
-        exponent = (stored[1] ^ mask) + MinExponent;
+        var pairs = PairsOf(bytes.Span, out var mask, out exponent);
+        if (pairs.IsEmpty) return 0;
+
         var count = 0;
-        foreach (var encoded in mask == 0 ? stored[2..] : stored[2..^1])
+        foreach (var encoded in pairs)
         {
             var pair = (encoded ^ mask) - 1;
             digits[count++] = (byte)(pair / 10);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 
 namespace Dynamo.DynamoDb;
@@ -94,10 +95,17 @@ internal sealed class ValueReader(int maxSize, string tooLargeMessage)
         _ => ReadSet(type, json),
     };
 
-    private AttributeValue ReadList(JsonElement json, int level)
+    /// <summary>Reads the elements of a list at a nesting level.</summary>
+    public AttributeValue ReadList(JsonElement json, int level)
     {
-        var elements = new List<AttributeValue>();
         Count(LengthOf(json));
+        if (level < AttributeValue.MaxLevels && NumberLists.TryRead(JsonMarshal.GetRawUtf8Value(json)) is { } numbers)
+        {
+            Count(NumberLists.SizeOf(numbers)!.Value - LengthOf(json));
+            return new AttributeValue(AttributeType.L, numbers);
+        }
+
+        var elements = new List<AttributeValue>();
         foreach (var element in JsonInput.Elements(json)) elements.Add(ReadValue(element, level + 1));
         return AttributeValue.ListOf(elements);
     }

@@ -48,6 +48,8 @@ internal static class ValueWriter
             case AttributeType.M:
                 WriteMap(writer, value);
                 break;
+            case AttributeType.L when NumberLists.TryWrite(writer, value.Bytes.Span):
+                break;
             default:
                 writer.WriteStartArray();
                 foreach (var element in value.Elements)
