@@ -14,18 +14,22 @@ internal static class Simulations
     /// <summary>The name of the profile that destroys a cluster, and restores its off-site backups.</summary>
     public const string Offsite = "offsite";
 
+    /// <summary>The name of the profile that searches a vector index.</summary>
+    public const string Vectors = "vectors";
+
     public static ImmutableArray<FaultProfile> Profiles { get; } =
     [
         .. FaultProfile.All,
         new(Tables, "DynamoDB tables stay correct under faults, and available during an outage", Trouble.None),
         new(Regions, "the replicas of a global table converge, and no deleted item returns", Trouble.None),
         new(Offsite, "a new cluster restores whole transactions from off-site backups", Trouble.None),
+        new(Vectors, "a vector search returns current items, and misses no nearer one", Trouble.None),
     ];
 
     public static ImmutableArray<PlantedBug> Bugs { get; } =
     [
         .. PlantedBug.All, .. TableMutant.All, .. StaleReadMutants.All, .. SwapMutants.All, .. RegionHooks.Bugs,
-        .. OffsiteMutant.Bugs,
+        .. OffsiteMutant.Bugs, .. VectorMutants.All,
     ];
 
     public static IReadOnlyList<PaperExperiment> Experiments { get; } =
@@ -46,6 +50,7 @@ internal static class Simulations
     public static SimulationEnvironment Generate(
         ulong seed, FaultProfile profile, int? nodes = null, int? operations = null) => profile.Name == Tables
         ? TableEnvironment.Generate(seed, profile, nodes, operations)
+        : profile.Name == Vectors ? VectorRun.Generate(seed, profile, nodes, operations)
         : profile.Name is Regions or Offsite
             ? TableEnvironment.Generate(seed, profile, nodes ?? 3, operations) with { Newcomers = 1 }
         : SimulationEnvironment.Draw(seed, profile, nodes, operations);
@@ -54,12 +59,13 @@ internal static class Simulations
     public static SimulationReport Run(
         SimulationEnvironment environment, string? mutant = null, TextWriter? story = null)
     {
-        if (environment.Profile.Name is not (Tables or Regions or Offsite))
+        if (environment.Profile.Name is not (Tables or Regions or Offsite or Vectors))
             return SimulationRun.CarryOut(environment, mutant, story);
         var bug = mutant is null ? null
             : FindBug(mutant) ?? throw new ArgumentException($"There is no mutant {mutant}.", nameof(mutant));
         var planted = bug?.Make(new Prng(environment.Seed ^ 0xB06));
         if (environment.Profile.Name == Offsite) return OffsiteRun.Run(environment, planted, story);
+        if (environment.Profile.Name == Vectors) return VectorRun.Run(environment, planted, story);
         return environment.Profile.Name == Tables
             ? TableRun.Run(environment, planted, story)
             : RegionRun.Run(environment, planted, story);

@@ -70,6 +70,9 @@ internal sealed partial class Simulator
     /// <summary>An observer of the messages within the cluster, including those that a node sends to itself.</summary>
     public Action<NodeId, NodeId, Message>? OnSend { get; set; }
 
+    /// <summary>Schedules a step of a node's vector threads. Without it, the steps take no time.</summary>
+    public Action<SimulatedNode, Action>? DeferVectorStep { get; set; }
+
     /// <summary>The factory of each process's <see cref="SimulatedNode.Layer"/>, or null.</summary>
     public Func<SimulatedNode, INodeLayer>? CreateLayer { get; set; }
 
@@ -479,9 +482,16 @@ internal sealed partial class Simulator
     private Message? SendToSelf(SimulatedNode node, Message message)
     {
         OnSend?.Invoke(node.Name, node.Name, message);
+        if (message is VectorStep step && DeferVectorStep is not null) return Defer(node, step);
         if (Trace.Tells && message is ConsistentCall or ConsistentReply)
             Trace.WriteLine(Now, node.Name.Name, $"sends to itself: {TraceFormatter.Of(message)}");
         return _mutant is null ? message : _mutant.OnLocalSend(node.Name, message);
+    }
+
+    private Message? Defer(SimulatedNode node, VectorStep step)
+    {
+        DeferVectorStep!(node, () => Step(node, (machine, now, e) => machine.OnMessage(node.Name, step, now, e)));
+        return null;
     }
 
     private void Transmit(int from, int to, Message message)

@@ -31,6 +31,7 @@ public static class EventNames
     /// <summary>A secondary index was repaired.</summary>
     public const string IndexMended = "index_mended";
     public const string ManySiblings = "many_siblings";
+    public const string VectorCacheFull = "vector_cache_full";
     public const string RequestsRejected = "requests_rejected";
     public const string ChangeCommitted = "change_committed";
     public const string ChangeSettled = "change_settled";

@@ -83,6 +83,9 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
             case Observation.HintRefused refused:
                 Count(EventNames.HintsRefused, refused.Owner.Name);
                 break;
+            case Observation.VectorCacheFull full:
+                Count(EventNames.VectorCacheFull, BucketScope.NameOf(full.Bucket));
+                break;
             case Observation.ManySiblings many:
                 Count(EventNames.ManySiblings, TypedBucket.Show(many.Key.Bucket));
                 break;
@@ -191,6 +194,9 @@ internal sealed class EventWatch(string node, Action<NodeEvent> log, TimeProvide
                 ("node", node), ("partition", subject), ("times", times)),
             EventNames.IndexMended => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
                 $"The index was inconsistent with records of bucket {subject} and has been repaired.", ("node", node), ("bucket", subject), ("times", times)),
+            EventNames.VectorCacheFull => new NodeEvent(EventLevel.Warning, name, "dynamo.store",
+                "Vector searches are slow, because an index does not fit in memory. Raise dynamo.storage.vector-cache.",
+                ("node", node), ("table_id", subject), ("times", times)),
             EventNames.ManySiblings => new NodeEvent(EventLevel.Warning, name, "dynamo.requests",
                 $"Keys of bucket {subject} have too many siblings: an application writes without reading first.",
                 ("node", node), ("bucket", subject), ("times", times)),

@@ -34,6 +34,7 @@ internal sealed class RequestTraces(string cluster, string node, bool withKeys) 
             FindRequest find => ("dynamo.find", find.Range.Bucket, null),
             RangeReadRequest range => ("dynamo.range", range.Partition.Bucket, range.Partition),
             ScanRequest scan => ("dynamo.scan", scan.Bucket, null),
+            NearestRequest nearest => ("dynamo.find", nearest.Query.Bucket, null),
             CommitRequest { Actions: [{ Key: var first }, ..] } => ("dynamo.commit", first.Bucket, first),
             ReadTogetherRequest { Keys: [var first, ..] } => ("dynamo.read_together", first.Bucket, first),
             LogExtentRequest extent => ("dynamo.log_extent", extent.Bucket, null),

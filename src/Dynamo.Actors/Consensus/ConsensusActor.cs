@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Dynamo.Core;
 
 namespace Dynamo.Actors;
@@ -7,6 +8,7 @@ internal sealed class ConsensusActor : MachineActor
 {
     private readonly ConsensusMachine _consensus;
     private readonly ConsensusHold _hold;
+    private readonly VectorThreads _vectors;
     private bool _hasFailed;
 
     public ConsensusActor(NodeWiring wiring)
@@ -19,12 +21,15 @@ internal sealed class ConsensusActor : MachineActor
     {
         _hold = hold;
         _consensus = (ConsensusMachine)hold.Machine;
+        _vectors = new VectorThreads(result => Post(result is Message step ? new FromNode(wiring.Self, step) : result));
+        _consensus.Use(_vectors);
         if (wiring.Store is IPrefetchingStore store)
             _consensus.Use(new Prefetcher(store, message => Post(new FromNode(wiring.Self, message))));
     }
 
     protected override bool OnInput(object message, Instant now)
     {
+        (message as ExceptionDispatchInfo)?.Throw();
         if (message is not RunOnHold run) return false;
         run.Action(_hold, now);
         return true;
@@ -45,6 +50,7 @@ internal sealed class ConsensusActor : MachineActor
         var failuresSoFar = Wiring.Store.FailedTransactions;
         if (!_hasFailed && _consensus.Seal(Wiring.Clock.Now) is { Count: > 0 } seal)
             Wiring.Store.Enqueue(seal, static _ => { }, failuresSoFar);
+        _vectors.Stop();
         base.PostStop();
     }
 }

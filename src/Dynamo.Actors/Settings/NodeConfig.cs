@@ -358,6 +358,10 @@ public sealed record NodeConfig
         {
             RequestTimeout = reader.Duration("dynamo.requests.timeout", millisecond, TimeSpan.FromHours(1)),
             PartitionIndexesFrom = (int)reader.Number("dynamo.dynamodb.partition-indexes-from", 1, 10_000),
+            VectorCacheBytes =
+                reader.SizeOrAuto("dynamo.storage.vector-cache", 0, 1L << 40, auto: -1) is >= 0 and var vectorBytes
+                    ? vectorBytes
+                    : null,
             StreamRetention = reader.Duration(
                 "dynamo.dynamodb.stream-retention", TimeSpan.FromMinutes(1), TimeSpan.FromDays(35)),
             ReplicaTimeout = reader.Duration("dynamo.requests.replica-timeout", millisecond, TimeSpan.FromMinutes(1)),

@@ -186,6 +186,10 @@ internal sealed class CopyTarget : IDisposable
         }
     }
 
+    /// <summary>Returns the active protocol level, or 0 if the node is too old to report it.</summary>
+    public async Task<int> ProtocolLevel(CancellationToken cancel) =>
+        (int?)(await _retry.Try(token => _node.Json("/admin/node", token), cancel))["protocol_level_in_use"] ?? 0;
+
     public void Dispose() => _node.Dispose();
 
     private Task<byte[]> PostItems(byte[] body, CancellationToken cancel) =>

@@ -47,6 +47,7 @@ internal sealed class FileSchema
             KeySchema = Keys(table),
             LocalSecondaryIndexes = Indexes(Member(table, "LocalSecondaryIndexes"), null),
             GlobalSecondaryIndexes = Indexes(Member(table, "GlobalSecondaryIndexes"), capacity),
+            VectorIndexes = Member(table, "VectorIndexes"),
             AttributeDefinitions = (object?)Member(table, "AttributeDefinitions") ?? _attributes.Distinct()
                 .Select(static attribute => new { AttributeName = attribute.Name, AttributeType = attribute.Type }),
         });

@@ -81,6 +81,7 @@ public static partial class BucketTypes
         BulkWriteRequest bulk => bulk.Rows[0].Key.Bucket,
         BulkSwapRequest swap => swap.Rows[0].Key.Bucket,
         ScanRequest scan => scan.Bucket,
+        NearestRequest nearest => nearest.Query.Bucket,
         LogRequest log => log.Bucket,
         UpdateRequest update => update.Key.Bucket,
         DeleteRequest delete => delete.Key.Bucket,

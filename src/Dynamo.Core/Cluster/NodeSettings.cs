@@ -15,6 +15,12 @@ public sealed record NodeSettings
     /// <summary>The number of members from which a table's new global indexes are partitioned.</summary>
     internal int PartitionIndexesFrom { get; init; } = 10;
 
+    /// <summary>The memory for the terms of vector indexes in bytes, or null to leave it to the host.</summary>
+    internal long? VectorCacheBytes { get; init; }
+
+    /// <summary>The most terms of a vector index that are read from the store at once.</summary>
+    internal int VectorPageRows { get; init; } = 2048;
+
     /// <summary>The time after which a fallback replaces a slow replica, 1 ms..1 min; 500 ms by default.</summary>
     public TimeSpan ReplicaTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 

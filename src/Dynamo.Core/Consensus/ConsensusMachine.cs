@@ -26,6 +26,9 @@ internal sealed class ConsensusMachine : INodeMachine
 
     public Instant Deadline => Instant.Min(_node.Scheduler.Deadline, _node.Guard?.Deadline ?? Instant.Never);
 
+    /// <summary>The cached vectors, which the simulator compares with the store.</summary>
+    public VectorCache VectorCache => _node.Vectors.Cache;
+
     /// <inheritdoc cref="ConsensusNode.LatestView"/>
     public Func<ClusterView?> LatestView { init => _node.LatestView = value; }
 
@@ -46,6 +49,9 @@ internal sealed class ConsensusMachine : INodeMachine
 
     /// <summary>Makes steps wait for a prefetch, instead of for the disk, while the store is cold.</summary>
     public void Use(Prefetcher prefetcher) => _node.Prefetcher = prefetcher;
+
+    /// <summary>Makes vector scans run outside the state machine.</summary>
+    public void Use(IVectorHost host) => _node.VectorHost = host;
 
     /// <inheritdoc cref="ChangeReporter.TakeAll"/>
     public RowsChanged? TakeUnreportedChanges() => _node.Changes.TakeAll();
@@ -84,6 +90,7 @@ internal sealed class ConsensusMachine : INodeMachine
         BeginStep(now, effects);
         if (message is HeldMessage held) Route(held.From, held.Message);
         else if (message is PrefetchCompleted completed) Resume(completed);
+        else if (message is VectorStep step) Resume(step);
         else if (_node.Guard?.Admits(from, message) != false) Route(from, message);
         _node.Scheduler.DropOutdated();
     }
@@ -106,6 +113,11 @@ internal sealed class ConsensusMachine : INodeMachine
     private void Resume(PrefetchCompleted completed)
     {
         if (completed.Owner == _node.Prefetcher) completed.Resume();
+    }
+
+    private void Resume(VectorStep step)
+    {
+        if (step.Owner == _node) step.Run();
     }
 
     // A message that is shed counts as lost.
@@ -205,7 +217,7 @@ internal sealed class ConsensusMachine : INodeMachine
     public void OnWritten(WriteId id, WriteResult result, Instant now, Effects effects)
     {
         BeginStep(now, effects);
-        if (_node.Guard?.OnWritten(id, result) == true || !_node.TryComplete(id, out var onDurable)) return;
+        if (_node.Guard?.OnWritten(id, result) == true || !_node.TryComplete(id, result, out var onDurable)) return;
         if (result.Ok)
         {
             _node.Changes.OnWritten(id, effects);
@@ -262,6 +274,7 @@ internal sealed class ConsensusMachine : INodeMachine
             View = old.View,
             Guard = old.Guard,
             Prefetcher = old.Prefetcher,
+            VectorHost = old.VectorHost,
             Quarantine = old.Quarantine,
             LatestView = old.LatestView,
             BackgroundShare = old.BackgroundShare,

@@ -6,7 +6,7 @@ internal sealed class ConsensusNode
 {
     private const int MaxReconfigurations = 32, MaxMoves = 1, MaxBackgroundRounds = 256;
 
-    private readonly Dictionary<WriteId, (Action? OnDurable, StepScope Scope)> _pendingWrites = [];
+    private readonly Dictionary<WriteId, PendingWrite> _pendingWrites = [];
 
     // The time of the first request to each peer since its last message.
     private readonly Dictionary<NodeId, Instant> _silentSince = [];
@@ -33,6 +33,7 @@ internal sealed class ConsensusNode
         Reconfigurations = new ConcurrencyLimit(this, MaxReconfigurations);
         Moves = new ConcurrencyLimit(this, MaxMoves);
         Budget = new BackgroundBudget(this);
+        Vectors = new VectorScans(this);
     }
 
     public NodeId Self { get; }
@@ -81,6 +82,11 @@ internal sealed class ConsensusNode
     public ConsensusScheduler Scheduler { get; }
 
     public BucketOccupancy Occupancy { get; } = new();
+
+    public VectorScans Vectors { get; }
+
+    /// <summary>The threads for vectors, or null if the host has none, so that scans run as steps.</summary>
+    public IVectorHost? VectorHost { get; set; }
 
     public ChosenBallots ChosenBallots { get; } = new();
 
@@ -175,7 +181,7 @@ internal sealed class ConsensusNode
         }
 
         var id = new WriteId(++_lastWriteId);
-        _pendingWrites.Add(id, (onDurable, Scope));
+        _pendingWrites.Add(id, new PendingWrite(changes, onDurable, Scope));
         Effects.Write(id, changes);
     }
 
@@ -193,10 +199,11 @@ internal sealed class ConsensusNode
     public void ReportToWatchers(Key key) => Changes.Note(key, new WriteId(_lastWriteId + 1));
 
     /// <summary>Ends a write. Returns false if it was started before the last failure.</summary>
-    public bool TryComplete(WriteId id, out Action? onDurable)
+    public bool TryComplete(WriteId id, WriteResult result, out Action? onDurable)
     {
         var isPending = _pendingWrites.Remove(id, out var write);
         onDurable = write.OnDurable;
+        if (isPending && result.Ok) Vectors.OnDurable(write.Changes);
         Scope = write.Scope;
         return isPending;
     }
@@ -254,4 +261,6 @@ internal sealed class ConsensusNode
 
     private TimeSpan RoundTripTo(GroupConfiguration configuration) =>
         View.Ways.IsEmpty ? TimeSpan.Zero : configuration.Voters.Max(voter => View.WayTo(voter.Node));
+
+    private readonly record struct PendingWrite(IReadOnlyList<StoreChange> Changes, Action? OnDurable, StepScope Scope);
 }

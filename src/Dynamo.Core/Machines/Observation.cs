@@ -160,6 +160,9 @@ public abstract record Observation
     /// <summary>The node has adopted a configuration that an accepted loss has forced on a group of tables.</summary>
     /// <remarks>Every member reports this before the group serves again, because all are its sources.</remarks>
     internal sealed record TableGroupForced : Observation;
+
+    /// <summary>A vector search reads the store, because its range does not fit in the cache.</summary>
+    internal sealed record VectorCacheFull(string Bucket) : Observation;
 }
 
 /// <summary>The stage at which load is shed.</summary>

@@ -88,7 +88,7 @@ public static class OutcomeNames
         NotFound or OwnerRead { Versions: 0 } => 1,
         OwnerRead owner => owner.Shown is NotFound ? 1 : 0,
         Stored or Committed => 2,
-        Listing or Matches or RangePage or ScanPage or LogSlice => 3,
+        Listing or Matches or RangePage or ScanPage or LogSlice or Nearest => 3,
         Unavailable => 4,
         TimedOut => 5,
         TooLarge => 6,

@@ -58,6 +58,8 @@ internal enum MessageTag : byte
     TermsReply = 71,
     OccupancyGet = 72,
     OccupancyReply = 73,
+    VectorsGet = 74,
+    VectorsReply = 75,
     CatalogInvalidate = 80,
     CatalogInvalidateReply = 81,
     ClientsActive = 82,

@@ -37,6 +37,12 @@ public static partial class WireCodec
                 VoterStates(to, m.States);
                 foreach (var isEmpty in m.IsEmpty) to.Bool(isEmpty);
                 break;
+            case VectorsGet m:
+                WriteVectorsGet(to, m);
+                break;
+            case VectorsReply m:
+                WriteVectorsReply(to, m);
+                break;
             default:
                 throw new UnreachableException();
         }
@@ -52,6 +58,8 @@ public static partial class WireCodec
             Page(ref from, static (ref WireReader from) => from.Node())),
         MessageTag.OccupancyGet => new OccupancyGet(
             Id(ref from), PartitionSpan(ref from, OccupancyGet.MaxPartitions), from.Bucket()?.Text ?? ""),
+        MessageTag.VectorsGet => ReadVectorsGet(ref from),
+        MessageTag.VectorsReply => ReadVectorsReply(ref from),
         _ => ReadOccupancyReply(ref from),
     };
 

@@ -175,7 +175,7 @@ public static partial class WireCodec
                 OptionalKey(to, m.After);
                 to.Bool(m.Failed);
                 break;
-            case TermsGet or TermsReply or OccupancyGet or OccupancyReply:
+            case TermsGet or TermsReply or OccupancyGet or OccupancyReply or VectorsGet or VectorsReply:
                 WritePoll(to, message);
                 break;
             case IndexPage or IndexPageReply or OutlineGet or OutlineGetReply or IndexDoubt:
@@ -335,7 +335,7 @@ public static partial class WireCodec
                 Id(ref from), Partitions(ref from), OptionalBucket(ref from), OptionalKey(ref from)),
             MessageTag.ListPageReply => new ListPageReply(
                 Id(ref from, out var isUnfilled), Keys(ref from), Partitions(ref from), OptionalKey(ref from), from.Bool()) { IsUnfilled = isUnfilled },
-            >= MessageTag.TermsGet and <= MessageTag.OccupancyReply => ReadPoll((MessageTag)tag, ref from),
+            >= MessageTag.TermsGet and <= MessageTag.VectorsReply => ReadPoll((MessageTag)tag, ref from),
             MessageTag.IndexPage or MessageTag.IndexPageReply or MessageTag.OutlineGet or MessageTag.OutlineGetReply or MessageTag.IndexDoubt =>
                 ReadIndex((MessageTag)tag, ref from),
             MessageTag.RemoteStatusGet or MessageTag.RemoteStatusReply or MessageTag.LinkKeys or MessageTag.ForwardMerge => ReadLink((MessageTag)tag, ref from),

@@ -110,6 +110,10 @@ public sealed partial class DynamoNode
     /// <summary>The earliest deadline of any state machine.</summary>
     internal Instant NextDue => _deadlines.Count > 0 ? _deadlines.Min.At : Instant.Never;
 
+    /// <inheritdoc cref="ConsensusMachine.VectorCache"/>
+    internal VectorCache? VectorCache =>
+        ((_consensus?.Machine as ConsensusHold)?.Machine as ConsensusMachine)?.VectorCache;
+
     /// <summary>The inputs queued for the next call, oldest first.</summary>
     internal IReadOnlyList<MailboxInput> QueuedInputs => _queued;
 

@@ -75,8 +75,8 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
     public void Leave(Ticket ticket, bool hasSucceeded, TimeSpan distance, TimeSpan now)
     {
         Release(ticket);
-        var (table, took) = (ticket.Table, now - ticket.Since - distance);
-        if (ticket.PageCost is { } cost) table.PageCost = ((3 * (table.PageCost ?? cost)) + cost) / 4;
+        var took = now - ticket.Since - distance;
+        if (ticket.PageCost is { } cost) ticket.AverageCost = ((3 * (ticket.AverageCost ?? cost)) + cost) / 4;
         if (hasSucceeded) _limit.OnCompleted(ticket.Cost, took, _cost + ticket.Cost, now);
         if (hasSucceeded && took > settings.QueueTarget) OnSlow(ticket, took, now);
         Advance(now);

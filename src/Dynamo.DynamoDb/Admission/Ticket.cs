@@ -12,10 +12,21 @@ internal sealed class Ticket(TableQueue table, int cost, TimeSpan arrivedAt)
     /// <summary>The time of the call's arrival while it waits, and afterwards that of its admission.</summary>
     public TimeSpan Since { get; set; } = arrivedAt;
 
-    public bool IsPage => cost == CallCost.Page;
+    public bool IsPage => cost is CallCost.Page or CallCost.Search;
 
     /// <summary>The expected cost.</summary>
-    public int Estimate => IsPage ? (int)Math.Round(table.PageCost ?? CallCost.MaxOfPage) : cost;
+    public int Estimate => IsPage ? (int)Math.Round(AverageCost ?? CallCost.MaxOfPage) : cost;
+
+    /// <summary>The table's moving average for this kind of page.</summary>
+    public double? AverageCost
+    {
+        get => cost == CallCost.Search ? table.SearchCost : table.PageCost;
+        set
+        {
+            if (cost == CallCost.Search) table.SearchCost = value;
+            else table.PageCost = value;
+        }
+    }
 
     /// <summary>The cost that counts towards the limit while the call runs.</summary>
     public int Cost { get; set; }
@@ -47,6 +58,9 @@ internal sealed class TableQueue
 
     /// <summary>The moving average of the cost of a page, or null before the first.</summary>
     public double? PageCost { get; set; }
+
+    /// <summary>The same for a vector search.</summary>
+    public double? SearchCost { get; set; }
 
     /// <summary>The time until which other tables' pages yield, because a call of this one was slow.</summary>
     public TimeSpan DelayedUntil { get; set; }

@@ -33,11 +33,11 @@ internal sealed class BackupDescription(Utf8JsonWriter json, TableDefinition bac
         json.WriteEndObject();
 
         json.WriteStartObject("SourceTableFeatureDetails");
-        foreach (var kind in backup.Indexes.GroupBy(static index => index.IsLocal))
-            json.WriteObjects(kind.Key ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes", kind, index =>
+        foreach (var kind in backup.Indexes.GroupBy(static index => index.ListName))
+            json.WriteObjects(kind.Key, kind, index =>
             {
                 table.WriteIndexSchema(index);
-                if (!index.IsLocal) table.WriteCapacity(index.Throughput);
+                if (index.IsGlobal) table.WriteCapacity(index.Throughput);
             });
         if (Entry.StreamViewType is { } viewType)
         {

@@ -36,7 +36,6 @@ internal sealed record ApiOperation(string Name, Right Permission, Func<ApiCall,
     {
         bool Mentions(string word) => name.Contains(word, StringComparison.Ordinal);
         if (Mentions("Kinesis")) return "Kinesis destinations; read the table's stream instead";
-        if (Mentions("Vector")) return "vector search";
         if (Mentions("Policy")) return "IAM policies; limit an access key to tables instead";
         if (Mentions("GlobalTable")) return "global tables of version 2017.11.29; use UpdateTable with ReplicaUpdates";
         if (Mentions("AutoScaling")) return "auto scaling";

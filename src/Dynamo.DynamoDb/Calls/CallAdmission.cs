@@ -19,6 +19,10 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
         return entering.IsCompletedSuccessfully ? Add(table, items, entering.Result) : AddLater(table, items, entering);
     }
 
+    /// <summary>Works like <see cref="Enter"/> for a vector search, which counts as a page.</summary>
+    public ValueTask EnterSearch(TableDefinition table, int items) =>
+        AddLater(table, items, admission.Enter(table.Name, CallCost.Search));
+
     /// <summary>Waits for the turn on the tables of a transaction's items, and throws if any is throttled.</summary>
     public async ValueTask EnterAll(IEnumerable<(TableDefinition Table, int Cost)> items)
     {
@@ -53,6 +57,12 @@ internal sealed class CallAdmission(TableAdmission admission, ItemSizes sizes, C
     public void OnPageRead(int items, long bytes)
     {
         if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfPage(items, bytes);
+    }
+
+    /// <summary>Works like <see cref="OnPageRead"/> for a vector search.</summary>
+    public void OnSearched(int reads, long termBytes)
+    {
+        if (_tickets is [var ticket]) ticket.PageCost = CallCost.OfSearch(reads, termBytes);
     }
 
     /// <summary>Releases the call's turns once its operation has ended, and returns its result.</summary>

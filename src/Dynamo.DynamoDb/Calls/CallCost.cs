@@ -8,9 +8,12 @@ internal static class CallCost
     /// <summary>The placeholder for a page, whose cost is estimated from the table's recent pages.</summary>
     public const int Page = 0;
 
+    /// <summary>The same for a vector search, whose estimate is separate.</summary>
+    public const int Search = -1;
+
     public const int MaxOfPage = 32;
 
-    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10;
+    private const int ItemsPerUnit = 32, BytesPerUnit = 32 << 10, TermBytesPerUnit = 1 << 20;
 
     /// <summary>Returns the cost of a write. Publishing its change takes about as much work again.</summary>
     public static int Of(ItemWrite write) =>
@@ -20,4 +23,8 @@ internal static class CallCost
     /// <summary>Returns the cost of a page that has evaluated the given items.</summary>
     public static int OfPage(int items, long bytes) =>
         (int)Math.Min(MaxOfPage, 1 + Math.Max(items / ItemsPerUnit, bytes / BytesPerUnit));
+
+    /// <summary>Returns the cost of a search. Its reads share messages, so each counts as half a request.</summary>
+    public static int OfSearch(int reads, long termBytes) =>
+        (int)Math.Min(MaxOfPage, 1 + (reads / 2) + (termBytes / TermBytesPerUnit));
 }

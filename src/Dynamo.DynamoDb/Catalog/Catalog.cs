@@ -71,6 +71,8 @@ internal sealed partial class Catalog
         return table.FindIndex(indexName) switch
         {
             null => throw ApiException.Validation($"The table does not have the specified index: {indexName}"),
+            { IsBackfilling: true, Vector: not null } =>
+                throw ApiException.Validation($"Cannot search backfilling vector index: {indexName}"),
             { IsBackfilling: true } =>
                 throw ApiException.Validation($"Cannot read from backfilling global secondary index: {indexName}"),
             var index => (table, index),
@@ -106,6 +108,7 @@ internal sealed partial class Catalog
     /// <summary>Works like <see cref="Create"/>, but returns false if the name is taken.</summary>
     public async Task<bool> TryCreate(TableDefinition table)
     {
+        VectorDefinition.CheckLevel(table, _node.View()?.FormatLevel);
         table = table with { IndexedIn = await Losses.TryGetGeneration().ConfigureAwait(false) };
         while (!await TryWrite(TableType.CatalogKey(table.Name), null, TableCodec.Encode(table)).ConfigureAwait(false))
         {
@@ -177,6 +180,7 @@ internal sealed partial class Catalog
         {
             var changed = change(entry.Table).Following(entry.Table, _clock.GetUtcNow());
             AssertSuccessor(entry.Table, changed);
+            if (!entry.Table.HasVectors) VectorDefinition.CheckLevel(changed, _node.View()?.FormatLevel);
             var value = TableCodec.Encode(changed);
             var keepsCaches = KeepsCaches(entry.Table, changed);
             if (!value.Equals(entry.Found.Siblings[0].Value)

@@ -13,7 +13,7 @@ namespace Dynamo.DynamoDb;
 internal static class TableCodec
 {
     // The second format has members for streams, backups or restores, and needs protocol level 8.
-    // The third has replicas, and needs level 9. The fourth has members for off-site backups, and needs level 10.
+    // The third has replicas, and needs level 9. The fourth, for off-site backups and vectors, needs level 10.
     private const int Format = 1, FormatWithHistory = 2, FormatWithReplicas = 3, NewestFormat = 4;
 
     private static readonly JsonSerializerOptions Options = new()
@@ -66,7 +66,7 @@ internal static class TableCodec
         json.WriteStartObject();
         json.WriteNumber(
             "format",
-            table is { History.Offsite: not null } or { Filling.IsOffsite: true } ? NewestFormat
+            table is { History.Offsite: not null } or { Filling.IsOffsite: true } or { HasVectors: true } ? NewestFormat
             : table.NeedsExactWrites ? FormatWithReplicas
             : table is { History: null, Archived: null, Filling: null, Holds.IsEmpty: true }
                 ? Format
@@ -166,6 +166,7 @@ internal static class TableCodec
         Write(json, index.Throughput);
         WriteOptional(json, "build", index.Build);
         WriteOptional(json, "initial_kind", index.InitialKind);
+        WriteOptional(json, "vector", index.Vector);
     }
 
     private static IndexDefinition ReadIndex(JsonElement json) => new(
@@ -174,6 +175,9 @@ internal static class TableCodec
     {
         Build = ReadOptional<IndexBuild>(json, "build"),
         InitialKind = ReadOptional<string>(json, "initial_kind"),
+        Vector = ReadOptional<VectorDefinition>(json, "vector") is not { } vector ? null
+            : vector.Dimensions is > 0 and <= VectorLayout.MaxDimensions && Enum.IsDefined(vector.Metric) ? vector
+            : throw new FormatException("A vector index is invalid."),
         IsBackfilling = json.GetProperty("backfilling").GetBoolean(),
         Projection = (ProjectionType)json.GetProperty("projection").GetInt32(),
         NonKeyAttributes = [.. json.GetProperty("non_key_attributes").EnumerateArray().Select(Text)],

@@ -27,13 +27,15 @@ internal sealed partial record TableDefinition(string Name, string Id, KeyAttrib
     /// <summary>The partition key attribute, followed by the sort key attribute if there is one.</summary>
     public ImmutableArray<KeyAttribute> Keys { get; } = SortKey is { } sort ? [PartitionKey, sort] : [PartitionKey];
 
-    /// <summary>The local and global secondary indexes, including those that are being backfilled.</summary>
+    /// <summary>The secondary and vector indexes, including those that are being backfilled.</summary>
     public ImmutableArray<IndexDefinition> Indexes { get; init; } = [];
 
     /// <summary>The builds of the partitioned indexes.</summary>
     public IEnumerable<IndexBuild> Builds => Indexes.Select(static index => index.Build).OfType<IndexBuild>();
 
     public bool HasBuilds => Indexes.Any(static index => index.Build is not null);
+
+    public bool HasVectors => Indexes.Any(static index => index.Vector is not null);
 
     /// <summary>The ids of the buckets of its items and entries. An archived table needs no entries.</summary>
     public IEnumerable<string> BucketIds =>

@@ -22,6 +22,9 @@ internal enum ExpressionKinds
 
     /// <summary>Values without any expression are accepted and ignored, as in a transaction's put.</summary>
     IgnoresLoneValues = 64,
+
+    /// <summary>The condition of a vector search.</summary>
+    Search = 128,
 }
 
 /// <summary>The expressions of a request, or their equivalents from its legacy parameters. Each may be null.</summary>
@@ -35,6 +38,7 @@ internal sealed class RequestExpressions
         (ExpressionKinds.Projection, "ProjectionExpression"),
         (ExpressionKinds.Filter, "FilterExpression"),
         (ExpressionKinds.KeyCondition, "KeyConditionExpression"),
+        (ExpressionKinds.Search, "SearchConditionExpression"),
     ];
 
     private static readonly RequestExpressions Empty = new();
@@ -160,7 +164,7 @@ internal sealed class RequestExpressions
     private void Parse(JsonElement request, string[] given, Placeholders placeholders)
     {
         if (Text("UpdateExpression") is { } update) Update = new UpdateParser(update, placeholders).Parse();
-        Condition ??= ParseCondition("ConditionExpression");
+        Condition ??= ParseCondition("ConditionExpression") ?? ParseCondition("SearchConditionExpression");
         var key = ParseCondition("KeyConditionExpression");
         Filter ??= ParseCondition("FilterExpression");
         if (Text("ProjectionExpression") is { } paths) Projection = new ProjectionParser(paths, placeholders).Parse();

@@ -99,7 +99,7 @@ internal sealed class IndexConversion(DynamoDbService service) : Job("Indexing t
 
     // Without a tag, an existing index keeps its kind.
     private bool WantsBuild(TableDefinition table, IndexDefinition index) =>
-        !index.IsLocal && (IndexKinds.Tagged(table, index) ?? index.InitialKind) switch
+        index.IsGlobal && (IndexKinds.Tagged(table, index) ?? index.InitialKind) switch
         {
             null => index.Build is { State: not BuildState.Draining },
             IndexKinds.Automatic => service.Node.Ring.Nodes.Length >= service.PartitionIndexesFrom,

@@ -42,6 +42,14 @@ internal sealed class IndexSource(
                 + $"correct Segment. TotalSegments: {segment.Count} Segment: {segment.Index}");
     }
 
+    /// <summary>Throws if an accepted loss may have left items without the terms of an index.</summary>
+    public static async ValueTask CheckIntact(ApiCall call, TableDefinition table, IndexDefinition index)
+    {
+        if (await call.Catalog.Losses.FindLoss(table, call.Remaining).ConfigureAwait(false) is not null)
+            throw ApiException.Unavailable(
+                $"The index {index.Name} is being rebuilt, because a loss of data was accepted. Retry later.");
+    }
+
     private IndexPlace? StartOf(Item? exclusiveStart) => exclusiveStart is null
         ? null
         : new IndexPlace(
@@ -54,13 +62,7 @@ internal sealed class IndexSource(
         var (items, isLast) = await page.Read(followsMoves).ConfigureAwait(false);
 
         // This follows the reads, because a loss may have been accepted during them. A local index has no backfill.
-        if (!index.IsLocal
-            && await call.Catalog.Losses.FindLoss(table, call.Remaining).ConfigureAwait(false) is not null)
-        {
-            throw ApiException.Unavailable(
-                $"The index {index.Name} is being rebuilt, because a loss of data was accepted. Retry later.");
-        }
-
+        if (!index.IsLocal) await CheckIntact(call, table, index).ConfigureAwait(false);
         foreach (var item in items) yield return item;
         if (!isLast) StoppedAt = page.StoppedAt ?? items[^1];
     }

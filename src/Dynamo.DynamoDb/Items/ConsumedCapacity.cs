@@ -7,7 +7,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class ConsumedCapacity
 {
     private const string Member = "ConsumedCapacity";
-    private const int ReadUnitBytes = 4096, WriteUnitBytes = 1024;
+    private const int ReadUnitBytes = 4096, WriteUnitBytes = 1024, MinVectorBytes = 1024;
 
     private readonly List<Charge>? _charges;
     private readonly bool _listsIndexes;
@@ -63,6 +63,15 @@ internal sealed class ConsumedCapacity
         writer.WriteEndArray();
     }
 
+    /// <summary>Writes the member of a vector search's response.</summary>
+    public void WriteSearchTo(Utf8JsonWriter writer, long bytes)
+    {
+        if (!IsRequested) return;
+        writer.WriteStartObject(Member);
+        writer.WriteNumber("VectorSearchRequestBytes", Math.Max(MinVectorBytes, bytes));
+        writer.WriteEndObject();
+    }
+
     private static long UnitsOf(long bytes, int unitBytes) => Math.Max(1, (bytes + unitBytes - 1) / unitBytes);
 
     private static long WriteUnits(Item? old, Item? next) =>
@@ -74,26 +83,28 @@ internal sealed class ConsumedCapacity
         var old = EntryOf(change.Table, index, change.Old);
         var next = EntryOf(change.Table, index, change.New);
         if (Equals(old, next)) return 0;
+        if (index.Vector is { } vector) return Math.Max(MinVectorBytes, VectorTerms.EntrySize(vector, (next ?? old)!));
         return old is not null && next is not null && index.Keys.Any(key => !Equals(old[key.Name], next[key.Name]))
             ? WriteUnits(old, null) + WriteUnits(null, next)
             : WriteUnits(old, next);
     }
 
     private static Item? EntryOf(TableDefinition table, IndexDefinition index, Item? item) =>
-        item is null || IndexTerms.TermOf(index, item) is null ? null : new ReadTarget(table, index).Project(item);
+        item is not null && IndexTerms.Includes(index, item) ? new ReadTarget(table, index).Project(item) : null;
 
     private void WriteTable(Utf8JsonWriter writer, string table, List<Charge> charges)
     {
         writer.WriteStartObject();
         writer.WriteString("TableName", table);
-        WriteSum(writer, charges);
+        WriteSum(writer, charges.FindAll(static charge => !charge.IsInBytes));
         if (_listsIndexes)
         {
             writer.WriteStartObject("Table");
             WriteSum(writer, charges.FindAll(static charge => charge.Index is null));
             writer.WriteEndObject();
             WriteIndexes(writer, "LocalSecondaryIndexes", charges.FindAll(static c => c.Index is { IsLocal: true }));
-            WriteIndexes(writer, "GlobalSecondaryIndexes", charges.FindAll(static c => c.Index is { IsLocal: false }));
+            WriteIndexes(writer, "GlobalSecondaryIndexes", charges.FindAll(static c => c.Index is { IsGlobal: true }));
+            WriteIndexes(writer, "VectorIndexes", charges.FindAll(static charge => charge.IsInBytes));
         }
 
         writer.WriteEndObject();
@@ -106,7 +117,8 @@ internal sealed class ConsumedCapacity
         foreach (var index in charges.GroupBy(static charge => charge.Index!.Name))
         {
             writer.WriteStartObject(index.Key);
-            WriteSum(writer, [.. index]);
+            if (charges[0].IsInBytes) writer.WriteNumber("VectorWriteRequestBytes", index.Sum(static c => c.Units));
+            else WriteSum(writer, [.. index]);
             writer.WriteEndObject();
         }
 
@@ -122,5 +134,8 @@ internal sealed class ConsumedCapacity
             writer.WriteNumber(first.IsWrite ? "WriteCapacityUnits" : "ReadCapacityUnits", units);
     }
 
-    private readonly record struct Charge(string Table, IndexDefinition? Index, double Units, bool IsWrite);
+    private readonly record struct Charge(string Table, IndexDefinition? Index, double Units, bool IsWrite)
+    {
+        public bool IsInBytes => Index?.Vector is not null;
+    }
 }

@@ -17,7 +17,8 @@ internal static class StatementOperations
 
         if (statement.Kind == StatementKind.Select)
         {
-            var target = await ReadTarget.Find(call.Catalog, statement.Table, statement.Index).ConfigureAwait(false);
+            var target = await ReadTarget.Find(call.Catalog, statement.Table, statement.Index, "Scan")
+                .ConfigureAwait(false);
             await call.Admission.Enter(target.Table, CallCost.Page, limit).ConfigureAwait(false);
             await new SelectPage(call, request, statement, target, limit, capacity).Respond(token)
                 .ConfigureAwait(false);

@@ -30,6 +30,7 @@ internal static class ApiOperations
         PerTable("TransactWriteItems", Right.Write, TransactionOperations.TransactWriteItems),
         PerTable("Query", Right.Read, QueryOperations.Query),
         PerTable("Scan", Right.Read, QueryOperations.Scan),
+        PerTable("SearchVectors", Right.Read, VectorOperations.SearchVectors),
         // Each statement demands the permission for what it does.
         PerTable("ExecuteStatement", Right.Read, StatementOperations.ExecuteStatement),
         PerTable("BatchExecuteStatement", Right.Read, StatementBatch.BatchExecuteStatement),

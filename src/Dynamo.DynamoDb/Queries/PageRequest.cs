@@ -41,7 +41,8 @@ internal sealed class PageRequest
         var selection = new Selection(
             _select, expressions.Projection, _index is not null, kinds == ExpressionKinds.KeyCondition);
 
-        var target = await ReadTarget.Find(_call.Catalog, _table, _index).ConfigureAwait(false);
+        var action = expressions.KeyCondition is null ? "Scan" : "Query";
+        var target = await ReadTarget.Find(_call.Catalog, _table, _index, action).ConfigureAwait(false);
         if (IsConsistent && target.Index is { IsLocal: false })
             throw ApiException.Validation("Consistent reads are not supported on global secondary indexes");
         selection.CheckAvailableIn(target);

@@ -18,7 +18,12 @@ internal sealed record ReplicaIds(ulong Table, ulong Caller, ulong Target);
 /// <param name="To">The region.</param>
 /// <param name="Onward">The other regions.</param>
 /// <param name="IsTarget">Whether the table's name must be free in the region.</param>
-internal sealed record ProbeRequest(string To, ImmutableArray<string> Onward, bool IsTarget) : PeerRequest(To);
+internal sealed record ProbeRequest(string To, ImmutableArray<string> Onward, bool IsTarget) : PeerRequest(To)
+{
+    /// <summary>Whether to return the protocol level instead of true. Releases before 0.8.0 ignore it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WantsLevel { get; init; }
+}
 
 /// <summary>Creates a replica. The response is its <see cref="ReplicaReport"/>.</summary>
 internal sealed record JoinRequest(string To, ReplicaReport Caller) : PeerRequest(To);

@@ -8,7 +8,7 @@ internal static class PeerOperations
 {
     public static IReadOnlyList<ApiOperation> All { get; } =
     [
-        Of<ProbeRequest, bool>("Probe", Probe),
+        Of<ProbeRequest, object>("Probe", Probe),
         Of<JoinRequest, ReplicaReport>("Join", Join),
         Of<SyncRequest, ReplicaReport>("Sync", Sync),
         Of<PullRequest, ChangeBatch>("Pull", Pull),
@@ -43,13 +43,13 @@ internal static class PeerOperations
         call.Response.WriteResult(await serve(call, table, request).ConfigureAwait(false));
     });
 
-    private static async Task<bool> Probe(ApiCall call, string name, ProbeRequest request)
+    private static async Task<object> Probe(ApiCall call, string name, ProbeRequest request)
     {
         if (request.IsTarget && await call.Catalog.Read(name).ConfigureAwait(false) is { } existing)
             throw NameTaken(existing);
         foreach (var region in request.Onward.Take(ReplicaSet.MaxReplicas))
             await call.Service.Region.Call<bool>(name, new ProbeRequest(region, [], false)).ConfigureAwait(false);
-        return true;
+        return request.WantsLevel ? call.Node.View()?.FormatLevel ?? 0 : true;
     }
 
     // The new replica announces itself to the others, so no list names a replica that was never created.

@@ -11,7 +11,7 @@ internal static class ReplicaUpdate
     [
         "BillingMode", "ProvisionedThroughput", "OnDemandThroughput", "WarmThroughput", "GlobalSecondaryIndexUpdates",
         "StreamSpecification", "SSESpecification", "TableClass", "DeletionProtectionEnabled",
-        "DisassociationProtectionEnabled",
+        "DisassociationProtectionEnabled", "VectorIndexUpdates",
     ];
 
     /// <summary>Begins the change, and returns the local definition.</summary>
@@ -56,7 +56,7 @@ internal static class ReplicaUpdate
             throw ApiException.Validation(
                 $"The overrides of a replica need version 0.8.0 or later on every node of {table.Region}.");
         foreach (var name in overrides.Indexes.Select(static index => index.Index!))
-            if (table.FindIndex(name) is not { IsLocal: false })
+            if (table.FindIndex(name) is not { IsGlobal: true })
                 throw ApiException.Validation($"The table does not have the specified index: {name}");
     }
 
@@ -89,6 +89,7 @@ internal static class ReplicaUpdate
         var probes = regions.Select(other => new ProbeRequest(other, [region], IsTarget: false))
             .Prepend(new ProbeRequest(region, [service.Region.Name, .. regions], IsTarget: true));
         foreach (var probe in probes) await service.Region.Call<bool>(table.Name, probe).ConfigureAwait(false);
+        if (table.HasVectors) await RequireVectors(service, table, region).ConfigureAwait(false);
 
         table = await service.Histories.Change(table, drains: false, (current, _) =>
             current with { Replicas = ReplicasOf(current) }).ConfigureAwait(false);
@@ -100,6 +101,14 @@ internal static class ReplicaUpdate
             .ConfigureAwait(false);
         call.Jobs.Wake();
         return table;
+    }
+
+    private static async Task RequireVectors(DynamoDbService service, TableDefinition table, string region)
+    {
+        var probe = new ProbeRequest(region, [], IsTarget: false) { WantsLevel = true };
+        var level = await service.Region.Call<JsonElement>(table.Name, probe).ConfigureAwait(false);
+        if (level.ValueKind != JsonValueKind.Number || level.GetInt32() < VectorLayout.Level)
+            throw VectorDefinition.TooOld(region);
     }
 
     // The region may have been renamed since the table last had a replica.

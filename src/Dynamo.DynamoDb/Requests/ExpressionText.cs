@@ -8,10 +8,11 @@ namespace Dynamo.DynamoDb;
 /// <summary>Describes the expressions of a request with their attribute names, but without any value.</summary>
 internal static partial class ExpressionText
 {
-    private static readonly (string Prefix, string Member, string Legacy)[] Kinds =
+    private static readonly (string Prefix, string Member, string? Legacy)[] Kinds =
     [
         ("", "KeyConditionExpression", "KeyConditions"), ("", "UpdateExpression", "AttributeUpdates"),
         ("IF ", "ConditionExpression", "Expected"), ("FILTER ", "FilterExpression", "QueryFilter"),
+        ("", "SearchConditionExpression", null),
     ];
 
     [GeneratedRegex("#[A-Za-z0-9_]+")]
@@ -34,9 +35,9 @@ internal static partial class ExpressionText
 
         string NameOf(Match found) => ShownText.Of(Text(Member(names, found.Value)) ?? found.Value);
 
-        void AddLegacy(string member)
+        void AddLegacy(string? member)
         {
-            if (Member(request, member) is { ValueKind: JsonValueKind.Object } map)
+            if (member is not null && Member(request, member) is { ValueKind: JsonValueKind.Object } map)
                 parts.Add($"{member}({string.Join(", ", map.EnumerateObject().Select(static entry => entry.Name))})");
         }
     }

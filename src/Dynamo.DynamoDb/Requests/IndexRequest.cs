@@ -15,6 +15,14 @@ internal sealed record IndexRequest(
     public static IndexRequest Read(RequestReader index, bool isLocal)
     {
         var schema = KeySchema.Read(index, isLocal ? 2 : 2 * KeySchema.MaxIndexAttributes);
+        var (type, attributes) = ReadProjection(index);
+        return new IndexRequest(
+            index.RequiredName("IndexName"), isLocal, schema, type, attributes,
+            isLocal ? new Throughput() : Throughput.Read(index));
+    }
+
+    public static (string? Type, IReadOnlyList<string>? Attributes) ReadProjection(RequestReader index)
+    {
         var projection = index.RequiredStructure("Projection");
         var type = projection.Enum("ProjectionType", "ALL", "INCLUDE", "KEYS_ONLY");
         var attributes = projection.Strings("NonKeyAttributes", 1, MaxNonKeyAttributes);
@@ -23,9 +31,7 @@ internal sealed record IndexRequest(
                 projection.PathOf("NonKeyAttributes"), $"[{string.Join(", ", attributes)}]",
                 "Member must satisfy constraint: [Member must have length less than or equal to "
                 + $"{MaxAttributeNameLength}, Member must have length greater than or equal to 1]");
-        return new IndexRequest(
-            index.RequiredName("IndexName"), isLocal, schema, type, attributes,
-            isLocal ? new Throughput() : Throughput.Read(index));
+        return (type, attributes);
     }
 
     /// <summary>Returns a global index's capacity settings with requested ones applied.</summary>
@@ -50,7 +56,7 @@ internal sealed record IndexRequest(
         if (IsLocal) CheckLocalKeys(table, partition[0], sort);
         var index = new IndexDefinition(Name, table.LastIndexId + 1, IsLocal, partition, sort)
         {
-            Projection = ResolveProjection(),
+            Projection = ResolveProjection(Projection, NonKeyAttributes),
             NonKeyAttributes = [.. NonKeyAttributes ?? []],
             IsBackfilling = needsBackfill,
             InitialKind = IsLocal ? null : IndexKinds.Automatic,
@@ -58,9 +64,15 @@ internal sealed record IndexRequest(
         if (table.FindIndex(Name) is not null) throw ApiException.InvalidParameter($"Duplicate index name: {Name}");
         if (!IsLocal)
             index = index with { Throughput = ApplyThroughput(Name, new(), Throughput, table.Settings.IsOnDemand) };
-        var indexes = table.Indexes.Add(index);
-        CheckLimits(indexes);
-        return table with { Indexes = indexes, LastIndexId = index.Id };
+        return Append(table, index);
+    }
+
+    /// <summary>Returns a table with a new index, and throws if that breaks a rule for all its indexes.</summary>
+    public static TableDefinition Append(TableDefinition table, IndexDefinition index)
+    {
+        table = table with { Indexes = table.Indexes.Add(index), LastIndexId = index.Id };
+        CheckLimits(table.Indexes);
+        return VectorDefinition.ConflictIn(table) is { } error ? throw ApiException.InvalidParameter(error) : table;
     }
 
     private static void CheckLimits(ImmutableArray<IndexDefinition> indexes)
@@ -68,7 +80,7 @@ internal sealed record IndexRequest(
         if (indexes.Count(static index => index.IsLocal) > MaxLocalIndexes)
             throw ApiException.InvalidParameter(
                 $"Number of LocalSecondaryIndexes exceeds per-table limit of {MaxLocalIndexes}");
-        if (indexes.Count(static index => !index.IsLocal) > MaxGlobalIndexes)
+        if (indexes.Count(static index => index.IsGlobal) > MaxGlobalIndexes)
             throw ApiException.InvalidParameter(
                 $"GlobalSecondaryIndex count exceeds the per-table limit of {MaxGlobalIndexes}");
         if (indexes.Sum(static index => index.NonKeyAttributes.Length) is > MaxNonKeyAttributesPerTable and var count)
@@ -87,7 +99,7 @@ internal sealed record IndexRequest(
                 + $"index hash key: {partition.Name}, table hash key: {table.PartitionKey.Name}");
     }
 
-    private ProjectionType ResolveProjection() => (Projection, NonKeyAttributes) switch
+    public static ProjectionType ResolveProjection(string? type, IReadOnlyList<string>? names) => (type, names) switch
     {
         (null, _) => throw ApiException.InvalidParameter("Unknown ProjectionType: null"),
         ("ALL", null) => ProjectionType.All,
@@ -95,6 +107,6 @@ internal sealed record IndexRequest(
         ("INCLUDE", not null) => ProjectionType.Include,
         ("INCLUDE", null) =>
             throw ApiException.InvalidParameter("ProjectionType is INCLUDE, but NonKeyAttributes is not specified"),
-        _ => throw ApiException.InvalidParameter($"ProjectionType is {Projection}, but NonKeyAttributes is specified"),
+        _ => throw ApiException.InvalidParameter($"ProjectionType is {type}, but NonKeyAttributes is specified"),
     };
 }

@@ -84,6 +84,6 @@ internal sealed class KeySchema
             : throw ApiException.Validation($"Invalid KeySchema: {error}");
     }
 
-    private static string ReadName(RequestReader element) =>
+    public static string ReadName(RequestReader element) =>
         element.RequiredString("AttributeName", 1, MaxAttributeNameLength);
 }

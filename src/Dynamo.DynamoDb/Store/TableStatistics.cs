@@ -31,9 +31,17 @@ internal sealed class TableStatistics
         Add(TableId, item.Size);
         foreach (var index in table.Indexes)
         {
-            if (IndexTerms.TermOf(index, item) is not { } term) continue;
-            if (!index.IsLocal) KeysOf(index.Id).Add(IndexTerms.PartitionHashOf(term));
-            Add(index.Id, (index.ProjectedIn(table) is { } names ? item.Only(names) : item).Size);
+            if (index.Vector is { } vector)
+            {
+                if (IndexTerms.Includes(index, item)) Add(index.Id, VectorTerms.EntrySize(vector, Entry()));
+            }
+            else if (IndexTerms.TermOf(index, item) is { } term)
+            {
+                if (!index.IsLocal) KeysOf(index.Id).Add(IndexTerms.PartitionHashOf(term));
+                Add(index.Id, Entry().Size);
+            }
+
+            Item Entry() => index.ProjectedIn(table) is { } names ? item.Only(names) : item;
         }
     }
 

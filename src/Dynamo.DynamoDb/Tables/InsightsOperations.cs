@@ -65,11 +65,11 @@ internal static class InsightsOperations
 
     // Null stands for the table itself.
     private static IEnumerable<string?> IndexesOf(TableDefinition table) =>
-        [null, .. table.Indexes.Where(static index => !index.IsLocal).Select(static index => index.Name)];
+        [null, .. table.Indexes.Where(static index => index.IsGlobal).Select(static index => index.Name)];
 
     private static int? IdOf(TableDefinition table, string? index) =>
         index is null ? null
-        : table.FindIndex(index) is { IsLocal: false } found ? found.Id
+        : table.FindIndex(index) is { IsGlobal: true } found ? found.Id
         : throw ApiException.ResourceNotFound($"The table {table.Name} has no global secondary index {index}.");
 
     private static InsightsSetting? SettingOf(TableDefinition table, string? index)

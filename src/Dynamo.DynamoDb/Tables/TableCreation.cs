@@ -19,6 +19,7 @@ internal static class TableCreation
         var schema = KeySchema.Read(request, maxCount: 2);
         var local = ReadIndexes(request, "LocalSecondaryIndexes", isLocal: true);
         var global = ReadIndexes(request, "GlobalSecondaryIndexes", isLocal: false);
+        var vectors = VectorIndexRequest.ReadAll(request, "VectorIndexes");
         var tags = TagOperations.ReadTags(request.Structures("Tags") ?? []);
         var isProtected = request.Boolean("DeletionProtectionEnabled") ?? false;
         var stream = StreamRequest.Read(request);
@@ -41,6 +42,7 @@ internal static class TableCreation
                 "Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex");
         foreach (var index in (local ?? []).Concat(global ?? []))
             table = index.AddTo(table, definitions, needsBackfill: false);
+        foreach (var index in vectors ?? []) table = index.AddTo(table, definitions, needsBackfill: false);
         CheckAllUsed(table, definitions);
         return TagOperations.WithTags(table, tags);
     }
@@ -78,8 +80,6 @@ internal static class UnsupportedParameters
             if (request.Has(name)) throw Unsupported(name, "witnesses and multi-account global tables");
         if (request.String("MultiRegionConsistency") is not (null or "EVENTUAL"))
             throw Unsupported("MultiRegionConsistency", "strongly consistent global tables");
-        foreach (var name in (string[])["VectorIndexes", "VectorIndexUpdates", "VectorIndexOverride"])
-            if (request.List(name)?.GetArrayLength() > 0) throw Unsupported(name, "vector search");
     }
 
     private static ApiException Unsupported(string parameter, string feature) => ApiException.InvalidParameter(

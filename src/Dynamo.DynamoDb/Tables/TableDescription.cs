@@ -37,8 +37,8 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
         if (table is { Filling: { } job, Transfer: null }) WriteRestore(job);
         if (table.Replicas is { Detached: null } set && set.Peers() is [_, ..] peers) WriteReplicas(peers);
         var indexes = DeletedIndex is null ? table.Indexes : table.Indexes.Add(DeletedIndex);
-        foreach (var kind in indexes.GroupBy(static index => index.IsLocal))
-            json.WriteObjects(kind.Key ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes", kind, WriteIndex);
+        foreach (var kind in indexes.GroupBy(static index => index.ListName))
+            json.WriteObjects(kind.Key, kind, WriteIndex);
         json.WriteEndObject();
     }
 
@@ -46,7 +46,8 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
     public void WriteIndexSchema(IndexDefinition index)
     {
         json.WriteString("IndexName", index.Name);
-        json.WriteKeySchema(index.Keys, index.PartitionKeys.Length);
+        if (index.Vector is { } vector) WriteVector(index, vector);
+        else json.WriteKeySchema(index.Keys, index.PartitionKeys.Length);
         json.WriteStartObject("Projection");
         json.WriteString("ProjectionType", index.Projection switch
         {
@@ -152,7 +153,21 @@ internal sealed class TableDescription(Utf8JsonWriter json, TableDefinition tabl
             : table.IsServing && !table.IsIncompleteReplica ? index.Status : table.Status;
         json.WriteString("IndexStatus", status);
         if (index.IsBackfilling) json.WriteBoolean("Backfilling", true);
-        WriteThroughput(index.Throughput, status);
+        if (index.IsGlobal) WriteThroughput(index.Throughput, status);
+    }
+
+    private void WriteVector(IndexDefinition index, VectorDefinition vector)
+    {
+        WriteSummary("VectorAttribute", "AttributeName", vector.Attribute);
+        json.WriteNumber("Dimensions", vector.Dimensions);
+        json.WriteString("DistanceFunction", vector.Function());
+        if (!index.Keys.Any()) return;
+        json.WriteObjects("SearchSchema", index.Keys, key =>
+        {
+            var type = index.PartitionKeys.Contains(key) ? VectorIndexRequest.Hash : VectorIndexRequest.Filter;
+            json.WriteString("AttributeName", key.Name);
+            json.WriteString("SearchSchemaElementType", type);
+        });
     }
 
     private void WriteThroughput(Throughput throughput, string status)

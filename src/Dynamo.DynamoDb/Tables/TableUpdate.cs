@@ -10,7 +10,8 @@ internal sealed class TableUpdate
     private readonly bool? _isDeletionProtected;
     private readonly List<IndexRequest> _created = [];
     private readonly List<(string Name, Throughput Throughput)> _updated = [];
-    private readonly List<string> _deleted = [];
+    private readonly List<string> _deleted = [], _deletedVectors = [];
+    private readonly List<VectorIndexRequest> _createdVectors = [];
 
     /// <summary>Reads a request, and makes the checks that need no definition.</summary>
     public TableUpdate(RequestReader request)
@@ -21,12 +22,14 @@ internal sealed class TableUpdate
         _isDeletionProtected = request.Boolean("DeletionProtectionEnabled");
         var updates = request.Structures("GlobalSecondaryIndexUpdates") ?? [];
         foreach (var update in updates) ReadIndexUpdate(update);
+        foreach (var update in request.Structures("VectorIndexUpdates") ?? []) ReadVectorUpdate(update);
         Stream = StreamRequest.Read(request);
         UnsupportedParameters.Check(request);
 
         _ = Stream?.EnabledViewType();
         KeySchema.CheckDistinct(_definitions);
-        if (_settings.IsEmpty && updates.Count == 0 && _isDeletionProtected is null && Stream is null)
+        if (_settings.IsEmpty && updates.Count == 0 && !ChangesIndexes && _isDeletionProtected is null
+            && Stream is null)
             throw ApiException.Validation(
                 "At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, GlobalSecondaryIndexUpdates "
                 + "or SSESpecification or ReplicaUpdates is required");
@@ -39,7 +42,7 @@ internal sealed class TableUpdate
             is { } twice)
             throw ApiException.InvalidParameter(
                 $"Only one global secondary index update per index is allowed simultaneously. Index: {twice}");
-        if (_created.Count + _deleted.Count > 1)
+        if (IndexChanges > 1)
             throw ApiException.LimitExceeded(
                 "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table");
     }
@@ -53,10 +56,12 @@ internal sealed class TableUpdate
     public DateTimeOffset Now { get; init; }
 
     /// <summary>The name of the index that the request deletes, or null.</summary>
-    public string? DeletedIndex => _deleted.FirstOrDefault();
+    public string? DeletedIndex => _deleted.Concat(_deletedVectors).FirstOrDefault();
 
     /// <summary>Whether the request creates or deletes an index.</summary>
-    public bool ChangesIndexes => _created.Count + _deleted.Count > 0;
+    public bool ChangesIndexes => IndexChanges > 0;
+
+    private int IndexChanges => _created.Count + _deleted.Count + _createdVectors.Count + _deletedVectors.Count;
 
     /// <summary>Validates the request against a definition, and returns the changed one.</summary>
     public TableDefinition ApplyTo(TableDefinition table)
@@ -70,13 +75,18 @@ internal sealed class TableUpdate
             SchemaVersion = table.SchemaVersion + (ChangesIndexes ? 1 : 0),
         };
         CheckThroughputChanges(table, changed);
-        foreach (var name in _updated.Select(static index => index.Name).Concat(_deleted))
-            if (table.FindIndex(name) is not { IsLocal: false })
+        foreach (var name in _updated.Select(static index => index.Name).Concat(_deleted).Concat(_deletedVectors))
+            if (table.FindIndex(name) is not { IsLocal: false } old || old.IsGlobal == _deletedVectors.Contains(name))
                 throw ApiException.ResourceNotFound(
                     $"Requested resource not found: Index {name} for table {table.Name}");
         var remaining = table.Indexes.Where(index => index.Name != DeletedIndex);
         changed = changed with { Indexes = [.. remaining.Select(index => Update(index, changed.Settings))] };
-        return _created is [var created] ? Add(created, changed) : changed;
+        if (table.Settings.IsOnDemand) VectorDefinition.CheckBilling(changed);
+        if (_createdVectors is [var vector])
+            return vector.AddTo(changed, DefinitionsFor(vector.Name, changed), needsBackfill: true);
+        return _created is [var created]
+            ? created.AddTo(changed, DefinitionsFor(created.Name, changed), needsBackfill: true)
+            : changed;
     }
 
     private TableSettings ApplySettings(TableDefinition table)
@@ -92,6 +102,15 @@ internal sealed class TableUpdate
         if (update.Structure("Create") is { } create) _created.Add(IndexRequest.Read(create, isLocal: false));
         if (update.Structure("Update") is { } set) _updated.Add((set.RequiredName("IndexName"), Throughput.Read(set)));
         if (update.Structure("Delete") is { } delete) _deleted.Add(delete.RequiredName("IndexName"));
+    }
+
+    private void ReadVectorUpdate(RequestReader update)
+    {
+        if (update.Structure("Create") is { } create) _createdVectors.Add(new VectorIndexRequest(create));
+        if (update.Structure("Delete") is { } delete) _deletedVectors.Add(delete.RequiredName("IndexName"));
+        if (!update.Has("Create") && !update.Has("Delete"))
+            throw ApiException.InvalidParameter(
+                "One of VectorIndexUpdate.Create, VectorIndexUpdate.Delete must not be null");
     }
 
     // Like DynamoDB, this rejects a request whose only purpose is to set the throughput that the table already has.
@@ -112,7 +131,7 @@ internal sealed class TableUpdate
     // A change of the billing mode also affects the indexes that the request does not name.
     private IndexDefinition Update(IndexDefinition index, TableSettings settings)
     {
-        if (index.IsLocal) return index;
+        if (!index.IsGlobal) return index;
         var requested = _updated.Find(update => update.Name == index.Name).Throughput ?? new Throughput();
         return index with
         {
@@ -120,12 +139,11 @@ internal sealed class TableUpdate
         };
     }
 
-    private TableDefinition Add(IndexRequest index, TableDefinition table)
+    private ImmutableArray<KeyAttribute> DefinitionsFor(string newIndex, TableDefinition table)
     {
-        if (table.FindIndex(index.Name) is not null)
+        if (table.FindIndex(newIndex) is not null)
             throw ApiException.Validation("Attempting to create an index which already exists");
         // An attribute has one type in all key schemas, or no item could have it. As in DynamoDB, the stored one wins.
-        var definitions = table.Attributes.UnionBy(_definitions, static attribute => attribute.Name);
-        return index.AddTo(table, [.. definitions], needsBackfill: true);
+        return [.. table.Attributes.UnionBy(_definitions, static attribute => attribute.Name)];
     }
 }

@@ -36,6 +36,8 @@ export const keysOf = (table, index = table) => index.KeySchema.map(({ Attribute
 
 export const indexesOf = (table) => [...table.LocalSecondaryIndexes ?? [], ...table.GlobalSecondaryIndexes ?? []];
 
+export const allIndexesOf = (table) => [...indexesOf(table), ...table.VectorIndexes ?? []];
+
 // An attribute may be named like a member of every object, such as "constructor".
 export const attributeOf = (item, name) => (Object.hasOwn(item, name) ? item[name] : undefined);
 

@@ -13,7 +13,7 @@ export function detailsTab(page) {
   const element = card("details", "Details", content);
   let scan = null;
   let countAt = 0;
-  const draw = () => show(content, facts(page, scan), indexes(page));
+  const draw = () => show(content, facts(page, scan), indexes(page), vectorIndexes(page));
 
   // The sweep's count lags behind writes, which is most confusing in a small table that has just been filled.
   async function update() {
@@ -65,12 +65,28 @@ function describeKind(table, index, listing) {
   return [indexKind(listed), indexChips(listed)];
 }
 
+const contentColumns = [
+  { title: "Projection", cell: ({ Projection }) => projections[Projection.ProjectionType](Projection.NonKeyAttributes) },
+  { title: "Items", class: "number", cell: (index) => (index.ItemCount ? `about ${count(index.ItemCount)}` : "none counted") },
+  { title: "Size", class: "number", cell: (index) => (index.ItemCount ? bytes(index.IndexSizeBytes) : "–") },
+];
+
 const indexes = ({ table, listing }) => indexesOf(table).length > 0 && h("div", { class: "scrolls" }, grid("indexes", [
   { title: "Index", cell: (index) => index.IndexName },
   { title: "Kind", cell: (index) => describeKind(table, index, listing) },
   { title: "Partition key", cell: (index) => describeKeys(keysOf(table, index), false) },
   { title: "Sort key", cell: (index) => describeKeys(keysOf(table, index), true) },
-  { title: "Projection", cell: ({ Projection }) => projections[Projection.ProjectionType](Projection.NonKeyAttributes) },
-  { title: "Items", class: "number", cell: (index) => (index.ItemCount ? `about ${count(index.ItemCount)}` : "none counted") },
-  { title: "Size", class: "number", cell: (index) => (index.ItemCount ? bytes(index.IndexSizeBytes) : "–") },
+  ...contentColumns,
 ], indexesOf(table), (index) => ({ "data-key": index.IndexName })));
+
+const searchAttributes = ({ SearchSchema = [] }, type) =>
+  SearchSchema.filter((x) => x.SearchSchemaElementType === type).map((x) => x.AttributeName).join(", ") || "none";
+
+const vectorIndexes = ({ table }) => table.VectorIndexes && h("div", { class: "scrolls" }, grid("vector-indexes", [
+  { title: "Vector index", cell: (index) => [index.IndexName, indexChips({ backfilling: index.Backfilling })] },
+  { title: "Vector", cell: (index) => `${index.VectorAttribute.AttributeName} (${index.Dimensions} dimensions)` },
+  { title: "Distance", cell: (index) => index.DistanceFunction },
+  { title: "Partition key", cell: (index) => searchAttributes(index, "HASH") },
+  { title: "Filters", cell: (index) => searchAttributes(index, "INLINE_FILTER") },
+  ...contentColumns,
+], table.VectorIndexes, (index) => ({ "data-key": index.IndexName })));

@@ -19,7 +19,8 @@ export const indexChips = ({ kind, backfilling, hot_key_share: hot }) => [
   hot && kind !== "colocated" && chip("bad", `one key has ${Math.round(100 * hot)}%`),
 ];
 
-export const indexKind = ({ local, kind }) => (local ? "local" : kind && kind !== "converting" ? `global, ${kind}` : "global");
+export const indexKind = ({ local, kind }) => (local ? "local" : kind === "vector" ? kind
+  : kind && kind !== "converting" ? `global, ${kind}` : "global");
 
 const MAX_TASKS = 20;
 

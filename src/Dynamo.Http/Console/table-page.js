@@ -1,7 +1,7 @@
 // The page of one table: tabs for its items, its definition, PartiQL, its stream, its replicas and its recovery.
 import { $, h, show } from "./dom.js";
 import { listBackups } from "./backups.js";
-import { call, indexesOf, timeOf } from "./dynamodb.js";
+import { allIndexesOf, call, timeOf } from "./dynamodb.js";
 import { statusChip } from "./forms.js";
 import { itemsTab, statementTab } from "./queries.js";
 import { deletedTableView, recoveryTab } from "./recovery.js";
@@ -166,7 +166,7 @@ export class TablePage {
   }
 }
 
-const isChanging = ({ table, recovery }) => table.TableStatus !== "ACTIVE" || indexesOf(table).some((index) => index.Backfilling)
+const isChanging = ({ table, recovery }) => table.TableStatus !== "ACTIVE" || allIndexesOf(table).some((index) => index.Backfilling)
   || (recovery?.PointInTimeRecoveryStatus === "ENABLED" && !recovery.EarliestRestorableDateTime);
 
 const restoreBanner = ({ SourceTableArn, RestoreDateTime }) => h("p", { class: "banner busy" },

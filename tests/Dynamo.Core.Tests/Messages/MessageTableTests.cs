@@ -63,7 +63,7 @@ public sealed class MessageTableTests
         + "PaxosAccept PaxosPrepare PaxosRead PaxosReply PublishChanges "
         + "RangeCheck RangeCheckReply ReplicaDigest ReplicaDigestReply "
         + "ReplicaGet ReplicaGetReply ReplicaPut ReplicaPutReply TermsGet TermsReply TransactionHeartbeat "
-        + "VersionAgeGet VersionAgeReply VersionAsk VersionReply",
+        + "VectorsGet VectorsReply VersionAgeGet VersionAgeReply VersionAsk VersionReply",
         NamesWith(MessageTraits.Request));
 
     [Theory]

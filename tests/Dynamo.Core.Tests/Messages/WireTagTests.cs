@@ -16,7 +16,7 @@ public class WireTagTests
         typeof(RemoteStatusChanged), typeof(AcceptLoss), typeof(RowDamaged), typeof(VoterRestarted),
         typeof(FindCandidates), typeof(FindEmptyPartitions), typeof(EmptyPartitions),
         typeof(HeldMessage), typeof(RollbackDetected), typeof(ConsistentRowsImported), typeof(RecoverRow),
-        typeof(PrefetchCompleted),
+        typeof(PrefetchCompleted), typeof(FindNearest), typeof(VectorStep),
     ];
 
     [Fact]
@@ -26,9 +26,10 @@ public class WireTagTests
         AssertCases<RequestTag>(
             CasesOf<ClientRequest>().Except([
                 typeof(MergeRequest), typeof(UpdateRequest), typeof(AcceptLossRequest), typeof(SafetyRequest),
-                typeof(VersionLimitRequest), typeof(BulkWriteRequest), typeof(BulkSwapRequest)]),
+                typeof(VersionLimitRequest), typeof(BulkWriteRequest), typeof(BulkSwapRequest),
+                typeof(NearestRequest)]),
             WireCases.Requests);
-        AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport)]), WireCases.Outcomes);
+        AssertCases<OutcomeTag>(CasesOf<Outcome>().Except([typeof(SafetyReport), typeof(Nearest)]), WireCases.Outcomes);
     }
 
     [Fact]
@@ -58,7 +59,7 @@ public class WireTagTests
             + "FenceIs=27 LeaseAsk=28 LeaseReply=29 "
             + "MembershipDigest=30 MembershipState=31 "
             + "ReapRemove=36 ReapedIs=37 ReapedAsk=38 ReapedReply=39 ReplicaDigest=40 ReplicaDigestReply=41 VersionAsk=42 VersionReply=43 PropertyDigests=44 ClockAsk=45 ClockIs=46 IndexPage=47 IndexPageReply=48 OutlineGet=49 OutlineGetReply=50 IndexDoubt=51 RemoteStatusGet=52 RemoteStatusReply=53 LinkKeys=54 ForwardMerge=55"
-            + " TermsGet=70 TermsReply=71 OccupancyGet=72 OccupancyReply=73"
+            + " TermsGet=70 TermsReply=71 OccupancyGet=72 OccupancyReply=73 VectorsGet=74 VectorsReply=75"
             + " CatalogInvalidate=80 CatalogInvalidateReply=81 ClientsActive=82"
             + " ConsistentCall=100 ConsistentReply=101 PaxosPrepare=102 PaxosAccept=103"
             + " PaxosRead=104 PaxosReply=105 TombstoneCheck=106 TombstoneCheckReply=107"
@@ -156,6 +157,8 @@ public class WireTagTests
             new ConsistentRowsImported(),
             new RecoverRow(key, null, 0),
             new PrefetchCompleted(key, static () => { }),
+            new FindNearest(default, new VectorQuery("b", default, default, [], [1], 1), default),
+            new VectorStep(key, static () => { }),
         ];
         Assert.Equal(LocalOnly, local.Select(static m => m.GetType()));
         foreach (var message in local)

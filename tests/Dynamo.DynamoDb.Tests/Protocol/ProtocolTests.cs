@@ -65,7 +65,6 @@ public sealed class ProtocolTests : SharedClusterTest
     }
 
     [Theory]
-    [InlineData("SearchVectors", "vector search")]
     [InlineData("PutResourcePolicy", "IAM policies")]
     [InlineData("CreateGlobalTable", "global tables")]
     [InlineData("DescribeKinesisStreamingDestination", "Kinesis destinations")]

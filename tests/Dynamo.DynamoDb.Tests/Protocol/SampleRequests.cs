@@ -75,6 +75,9 @@ internal static class SampleRequests
         "PutItem" => [$"{Name},'Item':{Key}", $"{Name},'Item':{Key},{Condition}"],
         "UpdateItem" or "DeleteItem" => [NameAndKey, $"{NameAndKey},{Condition}"],
         "Scan" => [Name, Name + ",'FilterExpression':'attribute_exists(x)'"],
+        "SearchVectors" => Wrap(
+            Name + ",'IndexName':'EUCLIDEAN','TopK':1,'SearchVector':[{'N':'1'},{'N':'2'}]",
+            ["", ",'SearchConditionExpression':'pk = :a','ExpressionAttributeValues':{':a':{'S':'a'}}"], ""),
         "Query" =>
         [
             Name + ",'KeyConditionExpression':'pk = :a','ExpressionAttributeValues':{':a':{'S':'a'}}",

@@ -111,7 +111,7 @@ public sealed class AccessKeyTests(AccessKeyTests.Node node) : IClassFixture<Acc
                 allowed.Add(operation.Name);
 
         const string Reads = "BatchGetItem DescribeLimits DescribeTable DescribeTimeToLive GetItem ListTables "
-            + "ListTagsOfResource Query Scan TransactGetItems BatchExecuteStatement ExecuteStatement "
+            + "ListTagsOfResource Query Scan SearchVectors TransactGetItems BatchExecuteStatement ExecuteStatement "
             + "ExecuteTransaction DescribeBackup ListBackups DescribeContinuousBackups ListStreams DescribeStream "
             + "GetShardIterator GetRecords DescribeContributorInsights ListContributorInsights DescribeExport "
             + "DescribeImport ListExports ListImports";

@@ -123,8 +123,12 @@ public sealed class TableAccessTests(TableAccessTests.Node node) : IClassFixture
                 ],
             });
             foreach (var table in (string[])["audit", "bank", "prices", "prices2", "shop-a", "shop-b", "zoo"])
-                Assert.Contains(
-                    "ACTIVE", await Call("admin", "CreateTable", SampleRequests.Of("CreateTable", table).First()));
+            {
+                var request = SampleRequests.Of("CreateTable", table).First()[..^1]
+                    + $",'VectorIndexes':[{VectorTables.IndexJson[..^1]},"
+                    + "'SearchSchema':[{'AttributeName':'pk','SearchSchemaElementType':'INLINE_FILTER'}]}]}";
+                Assert.Contains("ACTIVE", await Call("admin", "CreateTable", request.Replace('\'', '"')));
+            }
         }
 
         public async Task DisposeAsync() => await _cluster.DisposeAsync();

@@ -206,6 +206,15 @@ public sealed class TransferTests(TransferCluster cluster) : IClassFixture<Trans
     private Task<string> Read(ExportDescription export) =>
         ReadExport(cluster.Bucket, export.ExportManifest ?? throw new InvalidOperationException(export.FailureMessage));
 
+    [Fact]
+    public async Task An_import_fills_a_vector_index()
+    {
+        var request = ImportOf(await Upload("{'Item':{'pk':{'S':'a'},'e':{'L':[{'N':'3'},{'N':'4'}]}}}"));
+        request.TableCreationParameters.VectorIndexes = [VectorTables.IndexOf()];
+        await cluster.Import(request);
+        Assert.Equal("a=5", await Db.Search(VectorTables.Near(request.TableCreationParameters.TableName, [0, 0])));
+    }
+
     private async Task<string> Upload(string text, string? key = null)
     {
         key ??= $"uploads/{TestCluster.NewTableName()}/items";

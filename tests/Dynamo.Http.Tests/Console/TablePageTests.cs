@@ -14,6 +14,21 @@ public sealed partial class TablePageTests(ConsoleFixture fixture, TableCluster 
     private const string Digits = "12345678901234567890123456789012345678", Markup = "<img src=x onerror=alert(1)>";
 
     [BrowserFact]
+    public async Task The_details_show_a_vector_index()
+    {
+        await tables.Create("embedded");
+        await tables.Call("UpdateTable", "embedded", """
+            'VectorIndexUpdates':[{'Create':{'IndexName':'similar','VectorAttribute':{'AttributeName':'e'},
+              'Dimensions':3,'DistanceFunction':'COSINE','Projection':{'ProjectionType':'KEYS_ONLY'},
+              'SearchSchema':[{'AttributeName':'id','SearchSchemaElementType':'INLINE_FILTER'}]}}]
+            """);
+        var page = await Open();
+        await page.Go(tables.Node.Url, "tables/embedded/details");
+        await Expect(page["table-facts"].Locator("tbody tr > *"))
+            .ToContainTextAsync(["similar", "e (3 dimensions)", "COSINE", "none", "id", "keys"]);
+    }
+
+    [BrowserFact]
     public async Task A_table_is_created_paged_queried_and_deleted()
     {
         var page = await Open();

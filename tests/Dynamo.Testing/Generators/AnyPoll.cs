@@ -13,6 +13,12 @@ internal static class AnyPoll
             Any.Id(r), Any.Many(r, 9, State), Any.Many(r, 3, Row), MaybePlace(r), Any.Many(r, 3, Any.Node)),
         r => new OccupancyGet(Any.Id(r), Span(r), Any.Key(r).Bucket),
         r => Occupancy(r, Any.Many(r, 9, State)),
+        r => new VectorsGet(Any.Id(r), new VectorQuery(
+            Any.Key(r).Bucket, new VectorPrefix(r.Below(99), r.Next()), (VectorMetric)r.Below(3),
+            Any.Many(r, 3, static r => r.Next()), Any.Many(r, 9, static r => r.Below(99) / 7f), 1 + r.Below(220))),
+        r => new VectorsReply(
+            Any.Id(r), Any.Many(r, 9, State),
+            Any.Many(r, 3, static r => new VectorCandidate(Any.Bytes(r, 5), r.Below(99) / 7.0)), r.Below(9999)),
     ];
 
     private static OccupancyReply Occupancy(Prng r, ImmutableArray<VoterState> states) =>

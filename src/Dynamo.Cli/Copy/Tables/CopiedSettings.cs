@@ -81,8 +81,12 @@ internal static class CopiedSettings
         return settings;
     }
 
+    private static string KindOf(IndexDefinition index) => index.Vector is { } vector
+        ? $"vector ({vector.Attribute}, {vector.Dimensions} dimensions, {vector.Function()})"
+        : index.IsLocal ? "local" : "global";
+
     private static string SchemaOf(IndexDefinition index) =>
-        $"{(index.IsLocal ? "local" : "global")} on {Format(index.PartitionKeys)} {Format(index.SortKeys)} projecting "
+        $"{KindOf(index)} on {Format(index.PartitionKeys)} {Format(index.SortKeys)} projecting "
         + string.Join(' ', index.NonKeyAttributes.Order(StringComparer.Ordinal).Prepend($"{index.Projection}"));
 
     private static string Format(IEnumerable<KeyAttribute> keys) =>

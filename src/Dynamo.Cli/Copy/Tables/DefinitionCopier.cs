@@ -175,6 +175,10 @@ internal sealed class DefinitionCopier(TableRun run)
     private async Task<TableDefinition> Write(
         TableDefinition copy, ulong version, string verb, CancellationToken cancel)
     {
+        // An older node could no longer list its tables.
+        if (copy.HasVectors && await run.Target.ProtocolLevel(cancel) < VectorLayout.Level)
+            throw new CommandFailure(ExitCode.Failure, VectorDefinition.TooOld("the target").Message);
+
         var value = ItemCopier.Sibling(TableCodec.Encode(copy));
         var error = await run.Target.Replace(TableType.CatalogKey(copy.Name), value, version, cancel);
         var stored = await _target.Describe(copy.Name, cancel);

@@ -28,6 +28,14 @@ internal static class SdkTables
             });
         }
 
+        foreach (var index in table.VectorIndexes ?? [])
+        {
+            if (index.IndexStatus == IndexStatus.DELETING || VectorOf(index) is not { } vector) continue;
+            var schema = (index.SearchSchema ?? []).ConvertAll(static element => new Sdk.KeySchemaElement(
+                element.AttributeName, element.SearchSchemaElementType == "HASH" ? KeyType.HASH : KeyType.RANGE));
+            indexes.Add(IndexOf(index.IndexName, isLocal: false, schema, index.Projection) with { Vector = vector });
+        }
+
         var sortKey = KeysOf(table.KeySchema, KeyType.RANGE) is [var sort] ? sort : (KeyAttribute?)null;
         var expires = timeToLive?.TimeToLiveStatus?.Value is "ENABLED" or "ENABLING";
         return new TableDefinition(table.TableName, IdOf(table), KeysOf(table.KeySchema, KeyType.HASH)[0], sortKey)
@@ -106,7 +114,8 @@ internal static class SdkTables
         if (table.Replicas is { Count: > 0 }) yield return "its global table replicas";
         if (table.GlobalTableWitnesses is { Count: > 0 }) yield return "its global table witnesses";
         if (table.DisassociationProtectionEnabled == true) yield return "disassociation protection";
-        foreach (var index in table.VectorIndexes ?? []) yield return $"the vector index {index.IndexName}";
+        foreach (var index in table.VectorIndexes ?? [])
+            if (VectorOf(index) is null) yield return $"the vector index {index.IndexName}";
 
         // DynamoDB reports a warm throughput for every table. Above the default, it may have been paid for.
         if (table.WarmThroughput is { ReadUnitsPerSecond: > 12_000 } or { WriteUnitsPerSecond: > 4_000 }
@@ -119,6 +128,13 @@ internal static class SdkTables
     public static string IdOf(Sdk.TableDescription table) => Guid.TryParse(table.TableId, out var id)
         ? id.ToString()
         : DefinitionCopier.DeriveId($"{table.TableArn} {table.CreationDateTime?.ToUniversalTime():O}");
+
+    // Returns null for a distance function or a size that DynamoDB has added since.
+    private static VectorDefinition? VectorOf(Sdk.VectorIndexDescription index) =>
+        VectorDefinition.Functions.IndexOf(index.DistanceFunction?.Value ?? "") is >= 0 and var metric
+        && index.Dimensions is > 0 and <= Core.VectorLayout.MaxDimensions
+            ? new(index.VectorAttribute.AttributeName, (int)index.Dimensions.Value, (Core.VectorMetric)metric)
+            : null;
 
     private static Throughput ThroughputOf(
         bool isOnDemand, Sdk.ProvisionedThroughputDescription? provisioned, Sdk.OnDemandThroughput? maximum) =>

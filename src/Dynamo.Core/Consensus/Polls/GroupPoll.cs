@@ -15,7 +15,7 @@ internal abstract class GroupPoll<TReply>(
     private readonly List<Member> _members = [];
     private Message _request = null!;
     private TimeSpan _hedgeDelay;
-    private Instant _startedAt;
+    private Instant _waitingSince;
 
     protected PartitionSpan Partitions => partitions;
 
@@ -24,6 +24,9 @@ internal abstract class GroupPoll<TReply>(
 
     /// <summary>Whether to wait one hedge delay for all voters, and to insist on covering every group.</summary>
     protected abstract bool IsExhaustive { get; }
+
+    /// <summary>Whether a response takes much work, so that a node's silence does not suggest a failure.</summary>
+    protected virtual bool IsExpensive => false;
 
     /// <summary>Starts the poll, discarding any earlier responses.</summary>
     public void Start()
@@ -34,7 +37,7 @@ internal abstract class GroupPoll<TReply>(
             : [.. Enumerable.Range(0, partitions.Count).SelectMany(OwnersOf)];
         _members.Clear();
         Replies.Clear();
-        _startedAt = Node.Now;
+        _waitingSince = Node.Now;
         _request = CreateRequest(NewRequest(), [.. targets.Where(target => !IsResponsive(target))]);
         foreach (var target in targets) Include(target);
         SetTimer();
@@ -46,6 +49,7 @@ internal abstract class GroupPoll<TReply>(
         sender.IsAwaited = false;
         if (reply.States.Length == partitions.Count)
         {
+            if (IsExpensive && sender.Reply is null) _waitingSince = Node.Now;
             Replies.RemoveAll(earlier => ReferenceEquals(earlier, sender.Reply));
             Replies.Add(sender.Reply = reply);
             foreach (var voter in VotersIn(reply)) Include(voter);
@@ -97,10 +101,10 @@ internal abstract class GroupPoll<TReply>(
         if (!member.IsAwaited) return;
         member.RepeatAt = Node.Now + Node.Settings.ReplicaTimeout + Node.View.WayTo(member.Node);
         Node.Send(member.Node, _request);
-        Node.ExpectResponse(member.Node);
+        if (!IsExpensive) Node.ExpectResponse(member.Node);
     }
 
-    private bool WaitsForMore() => IsExhaustive && Node.Now < Instant.Min(_startedAt + _hedgeDelay, deadline)
+    private bool WaitsForMore() => IsExhaustive && Node.Now < Instant.Min(_waitingSince + _hedgeDelay, deadline)
         && _members.Exists(member => member.IsAwaited && IsResponsive(member.Node));
 
     // The gap is the offset of the first partition that is not covered.
@@ -142,10 +146,15 @@ internal abstract class GroupPoll<TReply>(
     {
         var owners = OwnersOf(gap).ToList();
         var epoch = Replies.Select(reply => reply.States[gap].Epoch).DefaultIfEmpty().Max();
+        var isStuck = !_members.Exists(static member => member.IsAwaited);
         foreach (var member in _members)
         {
             var state = member.Reply?.States[gap] ?? default;
             var isBehind = state.Epoch > 0 ? state.Epoch < epoch || !state.IsActive : owners.Contains(member.Node);
+
+            // A node ignores the repetition of an expensive request only until it has responded.
+            var isNeeded = isBehind || isStuck || member.IsAwaited || member.Reply is null;
+            if (IsExpensive && !(isNeeded && Node.Now >= member.RepeatAt)) continue;
             if (Node.Now >= member.RepeatAt || (isBehind && !member.IsAwaited)) Query(member);
         }
 

@@ -35,6 +35,16 @@ internal static class Polls
             case FindCandidates:
                 node.Send(from, CandidatePoll.Failure(request.Id));
                 break;
+            case VectorsGet get:
+                node.Vectors.OnRequest(from, get, TypeOf(get.Query.Bucket) is { } of ? table.OfType(of.Name) : null);
+                break;
+            case FindNearest find when TypeOf(find.Query.Bucket) is { } type
+                && node.View.SpokenLevel >= VectorLayout.Level:
+                new VectorPoll(node, type, find).Start();
+                break;
+            case FindNearest:
+                node.Send(from, new ForwardReply(request.Id, new NotReady($"{node.Self} cannot search vectors yet.")));
+                break;
             case FindEmptyPartitions find when TypeOf(find.Bucket) is { } type:
                 new OccupancyPoll(node, type, find).Start();
                 break;

@@ -2,16 +2,25 @@ using System.Collections.Immutable;
 
 namespace Dynamo.DynamoDb;
 
-/// <summary>A local or global secondary index.</summary>
+/// <summary>A local or global secondary index, or a vector index.</summary>
 /// <param name="Name">The index's name.</param>
 /// <param name="Id">The prefix of its terms. It is never reused, so a recreated index has no stale terms.</param>
 /// <param name="IsLocal">Whether it is a local secondary index.</param>
-/// <param name="PartitionKeys">Its one to four partition key attributes.</param>
-/// <param name="SortKeys">Its zero to four sort key attributes.</param>
+/// <param name="PartitionKeys">Its one to four partition key attributes, or a vector index's HASH, if any.</param>
+/// <param name="SortKeys">Its zero to four sort key attributes, or a vector index's filter attributes.</param>
 internal sealed record IndexDefinition(
     string Name, int Id, bool IsLocal,
     ImmutableArray<KeyAttribute> PartitionKeys, ImmutableArray<KeyAttribute> SortKeys)
 {
+    /// <summary>The vector attribute of a vector index, otherwise null.</summary>
+    public VectorDefinition? Vector { get; init; }
+
+    /// <summary>Whether it is a global secondary index.</summary>
+    public bool IsGlobal => !IsLocal && Vector is null;
+
+    /// <summary>The member of a description that lists the index.</summary>
+    public string ListName => IsLocal ? "LocalSecondaryIndexes" : IsGlobal ? "GlobalSecondaryIndexes" : "VectorIndexes";
+
     public ProjectionType Projection { get; init; }
 
     /// <summary>The attributes of a <see cref="ProjectionType.Include"/> projection, otherwise none.</summary>
@@ -27,7 +36,8 @@ internal sealed record IndexDefinition(
     public string? InitialKind { get; init; }
 
     /// <summary>One of the <see cref="IndexKinds"/>.</summary>
-    public string Kind => Build is null ? IndexKinds.Colocated
+    public string Kind => Vector is not null ? IndexKinds.Vector
+        : Build is null ? IndexKinds.Colocated
         : Build.State == BuildState.Ready ? IndexKinds.Partitioned : IndexKinds.Converting;
 
     public Throughput Throughput { get; init; } = new();
@@ -44,14 +54,17 @@ internal sealed record IndexDefinition(
         Projection = Projection,
         NonKeyAttributes = NonKeyAttributes,
         Throughput = Throughput,
-        InitialKind = IsLocal ? null : IndexKinds.Automatic,
+        Vector = Vector,
+        InitialKind = IsGlobal ? IndexKinds.Automatic : null,
     };
 
     /// <summary>Returns the attributes that the index has, or null if it has all.</summary>
     public string[]? ProjectedIn(TableDefinition table) => Projection == ProjectionType.All ? null
-        : [.. table.Keys.Concat(Keys).Select(static key => key.Name).Union(NonKeyAttributes)];
+        : [.. table.Keys.Concat(Keys).Select(static key => key.Name).Union(NonKeyAttributes)
+            .Union(Vector is null ? [] : [Vector.Attribute])];
 
     public bool HasSchemaOf(IndexDefinition other) => (IsLocal, Projection) == (other.IsLocal, other.Projection)
+        && Vector == other.Vector
         && PartitionKeys.SequenceEqual(other.PartitionKeys) && SortKeys.SequenceEqual(other.SortKeys)
         && NonKeyAttributes.ToHashSet().SetEquals(other.NonKeyAttributes);
 }

@@ -5,6 +5,9 @@ internal static class IndexKinds
 {
     public const string Colocated = "colocated", Partitioned = "partitioned", Converting = "converting";
 
+    /// <summary>The kind of every vector index. No tag applies to it.</summary>
+    public const string Vector = "vector";
+
     /// <summary>The <see cref="IndexDefinition.InitialKind"/> that depends on the size of the cluster.</summary>
     public const string Automatic = "automatic";
 
@@ -16,7 +19,7 @@ internal static class IndexKinds
         Parse(table.Tags.GetValueOrDefault(IndexTag + index.Name)) ?? Parse(table.Tags.GetValueOrDefault(TableTag));
 
     /// <summary>Returns the initial kind for a restored copy of an index, whose table has no tags.</summary>
-    public static string? Inherited(TableDefinition source, IndexDefinition index) => index.IsLocal ? null
+    public static string? Inherited(TableDefinition source, IndexDefinition index) => !index.IsGlobal ? null
         : Tagged(source, index) ?? (index.Build is null ? index.InitialKind : Partitioned);
 
     /// <exception cref="ApiException">The tag chooses a kind that does not exist.</exception>

@@ -10,6 +10,7 @@ namespace Dynamo.DynamoDb;
 ///   time to live:     index id (4 bytes) | seconds since the Unix epoch (8 bytes)
 ///   marker:           0 (4 bytes) | time of its stamp (8 bytes)
 ///   receipt:          build id (4 bytes) | generation (8 bytes) | base version (8 bytes)
+///   vector index:     see VectorLayout
 /// </code>
 /// A table never reuses an id, so a new index sees no term of a deleted one. The hash makes a segment of a Scan a range
 /// of terms. The last byte keeps a term from being equal to the exclusive upper bound of a key condition.
@@ -33,11 +34,16 @@ internal static class IndexTerms
     /// <summary>Returns an item's term in an index, or null if the index omits the item.</summary>
     public static byte[]? TermOf(IndexDefinition index, Item item)
     {
+        if (index.Vector is not null) return VectorTerms.TermOf(index, item);
         if (ValuesOf(index.PartitionKeys, item, MaxPartitionKeyBytes) is not { } partition
             || ValuesOf(index.SortKeys, item, MaxSortKeyBytes) is not { } sort) return null;
         var partitionKey = KeyBytes.Delimited(partition);
         return [.. Prefix(index, HashOf(partitionKey)), .. partitionKey, .. KeyBytes.Delimited(sort), 0];
     }
+
+    /// <summary>Returns whether an index has an item, without encoding a vector.</summary>
+    public static bool Includes(IndexDefinition index, Item item) =>
+        index.Vector is null ? TermOf(index, item) is not null : VectorTerms.VectorOf(index, item) is not null;
 
     /// <summary>Returns the bytes of each key attribute in a term of a secondary index.</summary>
     public static List<byte[]> KeyBytesOf(ReadOnlySpan<byte> term) => KeyBytes.Split(term[PrefixBytes..^1]);
@@ -121,7 +127,8 @@ internal static class IndexTerms
         foreach (var index in table.Indexes)
         {
             Check(index, index.PartitionKeys, MaxPartitionKeyBytes);
-            Check(index, index.SortKeys, MaxSortKeyBytes);
+            Check(index, index.SortKeys, index.Vector is null ? MaxSortKeyBytes : int.MaxValue);
+            if (index.Vector is not null) VectorTerms.Validate(index, old, item);
         }
 
         void Check(IndexDefinition index, ImmutableArray<KeyAttribute> keys, int maxBytes)

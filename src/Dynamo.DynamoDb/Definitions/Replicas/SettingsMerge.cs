@@ -99,7 +99,8 @@ internal sealed class SettingsMerge
             if (Newer(Index + name).Table.FindIndex(name) is not { } index) continue;
             var added = table with { Indexes = table.Indexes.Add(WithCapacity(index, table.Settings)) };
             if (added.Attributes.CountBy(static attribute => attribute.Name).All(static types => types.Value == 1)
-                && added.Indexes.Count(static other => !other.IsLocal) <= IndexRequest.MaxGlobalIndexes) table = added;
+                && VectorDefinition.ConflictIn(added) is null
+                && added.Indexes.Count(static other => other.IsGlobal) <= IndexRequest.MaxGlobalIndexes) table = added;
         }
 
         return SharedSettings.Of(table) with { ViewType = Newer(Stream).Report.Settings.ViewType };
@@ -108,7 +109,7 @@ internal sealed class SettingsMerge
     // The index may have been created under the other billing mode.
     private IndexDefinition WithCapacity(IndexDefinition index, TableSettings billing)
     {
-        if (index.IsLocal) return index;
+        if (!index.IsGlobal) return index;
         var own = (Newer(Capacity + index.Name).Table.FindIndex(index.Name) ?? index).Throughput;
         var provisioned = new Throughput(own.Provisioned ?? billing.Throughput.Provisioned);
         return index with { Throughput = own.Apply(provisioned, billing.IsOnDemand) };

@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.DynamoDb;
+
+/// <summary>The part of an <see cref="IndexDefinition"/> that makes it a vector index.</summary>
+internal sealed record VectorDefinition(string Attribute, int Dimensions, VectorMetric Metric)
+{
+    private const int MaxIndexes = 5;
+
+    /// <summary>The values of <c>DistanceFunction</c>, in the order of <see cref="VectorMetric"/>.</summary>
+    public static readonly ImmutableArray<string> Functions = ["COSINE", "EUCLIDEAN", "DOT_PRODUCT"];
+
+    /// <summary>Returns the reason why a table cannot have all its vector indexes, or null.</summary>
+    public static string? ConflictIn(TableDefinition table)
+    {
+        var vectors = table.Indexes.Select(static index => index.Vector).OfType<VectorDefinition>().ToList();
+        if (vectors.Count > MaxIndexes) return $"VectorIndex count exceeds the per-table limit of {MaxIndexes}";
+        foreach (var (attribute, dimensions, _) in vectors)
+        {
+            if (vectors.Exists(other => other.Attribute == attribute && other.Dimensions != dimensions))
+                return $"All vector indexes on the attribute {attribute} must have the same Dimensions";
+            if (table.Attributes.Any(key => key.Name == attribute))
+                return $"The vector attribute {attribute} cannot also be in a KeySchema or SearchSchema";
+        }
+
+        return null;
+    }
+
+    /// <summary>Throws if a table has a vector index and provisioned capacity.</summary>
+    public static void CheckBilling(TableDefinition table)
+    {
+        if (table.HasVectors && !table.Settings.IsOnDemand)
+            throw ApiException.InvalidParameter("Vector indexes are only supported for PAY_PER_REQUEST tables");
+    }
+
+    /// <summary>Throws if a table has a vector index, and some member could not read its definition.</summary>
+    public static void CheckLevel(TableDefinition table, int? level)
+    {
+        if (table.HasVectors && level < VectorLayout.Level) throw TooOld("the cluster");
+    }
+
+    /// <summary>Returns the error for a cluster or region that does not support vector indexes yet.</summary>
+    public static ApiException TooOld(string cluster) => ApiException.Validation(
+        $"Vector indexes need protocol level {VectorLayout.Level}. Upgrade every node of {cluster} to 0.8.0 or later.");
+
+    public string Function() => Functions[(int)Metric];
+}

@@ -1,0 +1,129 @@
+using System.Text.Json;
+
+namespace Dynamo.Simulation.Tables;
+
+/// <summary>Writes and searches points in a plane, and checks each result against what clients have seen.</summary>
+internal sealed class VectorClients(TableCluster cluster, RunJournal journal)
+{
+    public const string Current = "a search returns current items", Complete = "a search misses no nearer item";
+    public const int Keys = 60, Extent = 1000;
+
+    private const string TableName = "points", IndexName = "nearest";
+
+    private static readonly JsonElement Definition = JsonElement.Parse("""
+        {"TableName":"points","BillingMode":"PAY_PER_REQUEST","KeySchema":[{"AttributeName":"pk","KeyType":"HASH"}],
+         "AttributeDefinitions":[{"AttributeName":"pk","AttributeType":"S"},
+           {"AttributeName":"tenant","AttributeType":"S"},{"AttributeName":"color","AttributeType":"S"}],
+         "VectorIndexes":[{"IndexName":"nearest","VectorAttribute":{"AttributeName":"e"},"Dimensions":2,
+           "DistanceFunction":"EUCLIDEAN","Projection":{"ProjectionType":"ALL"},
+           "SearchSchema":[{"AttributeName":"tenant","SearchSchemaElementType":"HASH"},
+             {"AttributeName":"color","SearchSchemaElementType":"INLINE_FILTER"}]}]}
+        """);
+
+    // Each key starts as absent. A write that has certainly failed is removed.
+    private readonly List<Version> _versions =
+        [.. Enumerable.Range(0, Keys).Select(static key => new Version(key, 0, null, 0) { Ended = 0 })];
+
+    /// <summary>The number of writes and searches that have succeeded.</summary>
+    public int Acknowledged { get; private set; }
+
+    public Task Create() => cluster.Insist("CreateTable", Definition, "ResourceInUseException");
+
+    /// <summary>Puts each point, or deletes its key for null. Several are written in a transaction.</summary>
+    public async Task<bool> Write(IEnumerable<(int Key, Point? Point)> items)
+    {
+        var versions = items.Select(item => new Version(item.Key, journal.NextId(), item.Point, cluster.Now)).ToList();
+        _versions.AddRange(versions);
+        var actions = versions.Select(static version =>
+            new Dictionary<string, object> { [version.Action] = version.Request() });
+        var response = await (versions is [var only]
+            ? cluster.Call($"{only.Action}Item", only.Request())
+            : cluster.Call("TransactWriteItems", new { TransactItems = actions }));
+        if (response.IsOk) versions.ForEach(version => version.Ended = cluster.Now);
+        else if (!response.IsUnknown) _versions.RemoveAll(versions.Contains);
+        return Count(response);
+    }
+
+    /// <summary>Searches the point's tenant, and its color if it has one. Returns whether the call succeeded.</summary>
+    public async Task<bool> Search(Point query, int count, SimulatedNode? node = null)
+    {
+        Dictionary<string, object> values = new() { [":t"] = new { S = query.Tenant } };
+        if (query.Color is not null) values[":c"] = new { S = query.Color };
+        var request = new
+        {
+            TableName,
+            IndexName,
+            TopK = count,
+            SearchVector = query.Components(),
+            SearchConditionExpression = query.Color is null ? "tenant = :t" : "tenant = :t AND color = :c",
+            ExpressionAttributeValues = values,
+        };
+        var began = cluster.Now;
+        var response = await cluster.Call("SearchVectors", request, node);
+        if (response.IsOk) Check(query, count, began, response.Body.List("SearchResults"));
+        return Count(response);
+    }
+
+    private bool Count(ApiResponse response)
+    {
+        if (response.IsOk) Acknowledged++;
+        else if (!response.IsTransient && response.Error != "TransactionCanceledException")
+            throw new InvalidOperationException($"No fault explains {response}");
+        return response.IsOk;
+    }
+
+    private void Check(Point query, int count, long began, List<JsonElement> results)
+    {
+        var search = $"The search for {query} from {began / 1e6:F6} to {cluster.Now / 1e6:F6} s";
+        var possible = _versions.GroupBy(static version => version.Key).SelectMany(versions =>
+            versions.Where(old => !versions.Any(next => old.Ended < next.Began && next.Ended < began))).ToList();
+        var farthest = 0.0;
+        foreach (var result in results)
+        {
+            var (id, score) = (Requests.ValueOf(result.Find("Item")), result.GetProperty("Score").GetDouble());
+            var found = possible.Find(version => version.Id == id);
+            if (query.DistanceTo(found?.Point) != score || score < farthest || results.Count > count)
+                journal.Report(Current, $"{search} returned {result}, which is outdated, repeated or misplaced.");
+            possible.RemoveAll(version => version.Key == found?.Key);
+            farthest = score;
+        }
+
+        foreach (var versions in possible.GroupBy(static version => version.Key))
+        {
+            var bound = results.Count < count ? double.MaxValue : farthest;
+            if (versions.All(version => query.DistanceTo(version.Point) < bound))
+                journal.Report(Complete, $"{search} missed {string.Join(" and ", versions)}.");
+        }
+    }
+
+    /// <summary>An item's attributes, or a query.</summary>
+    internal sealed record Point(int X, int Y, string Tenant = "a", string? Color = null)
+    {
+        public object[] Components() => [new { N = $"{X}" }, new { N = $"{Y}" }];
+
+        /// <summary>Returns the distance of an item, or null if it does not match this query.</summary>
+        public double? DistanceTo(Point? item) => item?.Tenant == Tenant && (Color is null || Color == item.Color)
+            ? Math.Sqrt(((X - item.X) * (X - item.X)) + ((Y - item.Y) * (Y - item.Y)))
+            : null;
+    }
+
+    private sealed record Version(int Key, long Id, Point? Point, long Began)
+    {
+        public long Ended { get; set; } = long.MaxValue;
+
+        public string Action => Point is null ? "Delete" : "Put";
+
+        public object Request() => Point is null ? new { TableName, Key = new { pk = new { S = $"k{Key}" } } } : new
+        {
+            TableName,
+            Item = new
+            {
+                pk = new { S = $"k{Key}" },
+                v = new { N = $"{Id}" },
+                e = new { L = Point.Components() },
+                tenant = new { S = Point.Tenant },
+                color = Point.Color is null ? null : new { S = Point.Color },
+            },
+        };
+    }
+}
