@@ -150,6 +150,12 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "N",
     };
 
+    private readonly Option<FileInfo> _vectors = new Option<FileInfo>("--vectors")
+    {
+        Description = "Embeddings in the fvecs format, for the vectors scenarios.",
+        HelpName = "FILE",
+    }.AcceptExistingOnly();
+
     private readonly Option<int?> _keys = new("--keys")
     {
         Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth and "
@@ -167,7 +173,7 @@ internal sealed class BenchCommand : RootCommand
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
             _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _patterns, _keys, _node, _load, _tool,
-            _steps, _valueBytes, _partitions,
+            _steps, _valueBytes, _partitions, _vectors,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -272,6 +278,7 @@ internal sealed class BenchCommand : RootCommand
             OtherBuilds = otherBuilds,
             Peers = peers,
             Large = large,
+            Vectors = parse.GetValue(_vectors)?.FullName,
             Events = _events.Selected(parse),
             Targets = _targets.Selected(parse),
             Patterns = _patterns.Selected(parse),

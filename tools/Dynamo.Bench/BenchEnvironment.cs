@@ -63,6 +63,9 @@ internal sealed record BenchEnvironment
     /// <summary>The access patterns of the dynamodb-patterns scenario.</summary>
     public IReadOnlyList<string> Patterns { get; init; } = [];
 
+    /// <summary>The fvecs file of the vector scenarios, or null.</summary>
+    public string? Vectors { get; init; }
+
     /// <summary>The workloads of the compare scenario.</summary>
     public IReadOnlyList<CompareWorkload> Workloads { get; init; } = [];
 

@@ -27,12 +27,30 @@ internal sealed class PostgresCluster : ServerGroup
             : null;
 
     /// <summary>Starts both servers, and waits until commits require the standby's flush.</summary>
-    public static async Task<PostgresCluster> Start(BenchEnvironment env, CancellationToken cancel)
+    public static Task<PostgresCluster> Start(BenchEnvironment env, CancellationToken cancel) =>
+        Start(env, ["synchronous_standby_names=*"], hasStandby: true, cancel);
+
+    /// <summary>Starts only the primary, with settings of the form <c>name=value</c>.</summary>
+    public static Task<PostgresCluster> StartAlone(BenchEnvironment env, string[] settings, CancellationToken cancel) =>
+        Start(env, settings, hasStandby: false, cancel);
+
+    /// <summary>Runs a psql script without a time limit, and returns its unaligned output.</summary>
+    public async Task<string> RunScript(IEnumerable<string> lines, CancellationToken cancel)
+    {
+        var script = Path.Combine(_env.Data, "script.sql");
+        await File.WriteAllLinesAsync(script, lines, cancel);
+        var (exitCode, text) = await Output(
+            ["psql", .. Primary, "-v", "ON_ERROR_STOP=1", "-XAtqf", script, "postgres"], cancel, isLong: true);
+        return exitCode == 0 ? text : throw new BenchException($"psql failed: {text}");
+    }
+
+    private static async Task<PostgresCluster> Start(
+        BenchEnvironment env, string[] settings, bool hasStandby, CancellationToken cancel)
     {
         var cluster = new PostgresCluster(env);
         try
         {
-            await cluster.StartServers(env.EmptyFolder(), cancel);
+            await cluster.StartServers(env.EmptyFolder(), settings, hasStandby, cancel);
             return cluster;
         }
         catch
@@ -47,13 +65,14 @@ internal sealed class PostgresCluster : ServerGroup
         ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", .. command]
         : command;
 
-    private async Task StartServers(string folder, CancellationToken cancel)
+    private async Task StartServers(string folder, string[] settings, bool hasStandby, CancellationToken cancel)
     {
         var (primary, standby) = (Path.Combine(folder, "primary"), Path.Combine(folder, "standby"));
         if (Environment.IsPrivilegedProcess) await Execute(["chown", "65534:65534", folder], cancel);
         await Execute(Unprivileged("initdb", "--no-sync", "--auth=trust", "--username", User, primary), cancel);
-        StartServer("primary", primary, _ports[0], "-c", "synchronous_standby_names=*");
+        StartServer("primary", primary, _ports[0], [.. settings.Select(static setting => $"--{setting}")]);
         await WhenTrue("SELECT true", cancel);
+        if (!hasStandby) return;
         await Execute(
             Unprivileged(["pg_basebackup", .. Primary, "--checkpoint=fast", "--write-recovery-conf", "-D", standby]),
             cancel);
@@ -82,10 +101,12 @@ internal sealed class PostgresCluster : ServerGroup
             throw new BenchException($"{string.Join(' ', command)} failed: {output}");
     }
 
-    private static async Task<(int ExitCode, string Text)> Output(string[] command, CancellationToken cancel)
+    private static async Task<(int ExitCode, string Text)> Output(
+        string[] command, CancellationToken cancel, bool isLong = false)
     {
         ConcurrentQueue<string> lines = [];
         using var process = new LaunchedProcess(command, lines.Enqueue);
-        return (await process.Exited.WaitAsync(StartTimeout, cancel), string.Join('\n', lines));
+        var timeout = isLong ? Timeout.InfiniteTimeSpan : StartTimeout;
+        return (await process.Exited.WaitAsync(timeout, cancel), string.Join('\n', lines));
     }
 }

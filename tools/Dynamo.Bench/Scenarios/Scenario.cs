@@ -3,6 +3,7 @@ using Dynamo.Bench.Processes;
 using Dynamo.Bench.Scenarios.Availability;
 using Dynamo.Bench.Scenarios.Large;
 using Dynamo.Bench.Scenarios.Peers;
+using Dynamo.Bench.Scenarios.Vectors;
 
 namespace Dynamo.Bench.Scenarios;
 
@@ -155,6 +156,7 @@ internal sealed record Scenario(
         .. LargeScenario.All,
         CapacityScenario.Scenario,
         .. PressureScenarios.All,
+        .. VectorScenarios.All,
         new(
             "journal", false, "persistent actors: writes and recovery, beside Akka.Persistence.Sql on PostgreSQL",
             JournalScenario.Round)
@@ -268,6 +270,7 @@ internal sealed record Scenario(
         .. EncryptionScenario.Comparisons,
         .. JournalScenario.Comparisons,
         .. JournalQueriesScenario.Comparisons,
+        .. VectorScenarios.Comparisons,
     ];
 
     /// <summary>The upper bounds in the report.</summary>
@@ -290,5 +293,6 @@ internal sealed record Scenario(
         .. OverloadScenario.Limits,
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
+        .. VectorScenarios.Limits,
     ];
 }

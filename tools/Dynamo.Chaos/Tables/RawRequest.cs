@@ -11,9 +11,13 @@ internal static class RawRequest
         + $"SignedHeaders=host;x-amz-date, Signature={new string('0', 64)}";
 
     /// <summary>Returns a call. A target without a prefix is one of DynamoDB's operations.</summary>
-    public static HttpRequestMessage Call(Uri node, string target, string json)
+    public static HttpRequestMessage Call(Uri node, string target, string json) =>
+        Call(node, target, Encoding.UTF8.GetBytes(json));
+
+    /// <inheritdoc cref="Call(Uri, string, string)"/>
+    public static HttpRequestMessage Call(Uri node, string target, byte[] json)
     {
-        var content = new ByteArrayContent(Encoding.UTF8.GetBytes(json));
+        var content = new ByteArrayContent(json);
         content.Headers.TryAddWithoutValidation("Content-Type", "application/x-amz-json-1.0");
         var request = new HttpRequestMessage(HttpMethod.Post, node) { Content = content };
         request.Headers.Add("X-Amz-Target", target.Contains('.') ? target : $"DynamoDB_20120810.{target}");
