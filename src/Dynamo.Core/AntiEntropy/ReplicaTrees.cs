@@ -39,6 +39,9 @@ public sealed partial class ReplicaTrees(
     private const int MinListingRows = 2_000;
     private static readonly TimeSpan ListingTime = TimeSpan.FromMilliseconds(250);
 
+    // While large pages arrive, other owners get no listing: they would list and send the same rows, key by key.
+    private static readonly TimeSpan MaxCopyPause = TimeSpan.FromSeconds(2);
+
     // Further corrupt keys are found after these have been repaired.
     private const int MaxCorruptKeys = 10_000;
     private const double BytesPerSecond = 32 << 20;
@@ -61,7 +64,7 @@ public sealed partial class ReplicaTrees(
     private bool _isRebuildQueued;
     private Key? _cursor;
     private Instant _nextScan;
-    private Instant _budgetAllowsAt;
+    private Instant _budgetAllowsAt, _copiesUntil;
     private Instant _verifyAt = Instant.Never;
     private int _failedScans;
 
@@ -130,8 +133,9 @@ public sealed partial class ReplicaTrees(
     }
 
     /// <summary>Starts the trees of a replica that is about to be filled, so that it needs no scan later.</summary>
-    internal void PrepareForCopy(Instant now)
+    internal void PrepareForCopy(int rows, Instant now)
     {
+        if (rows >= ScanRows) _copiesUntil = now + MaxCopyPause;
         if (_state == State.None && _view is not null && IsEmpty()) CompleteBuild(now);
     }
 
@@ -160,7 +164,8 @@ public sealed partial class ReplicaTrees(
             case TreeGet get:
                 effects.Send(from, GetHashes(get, now));
                 break;
-            case LeafGet get when _listings.Count >= MaxListings || _view is null:
+            case LeafGet get when _listings.Count >= MaxListings || _view is null
+                || (now < _copiesUntil && from != _view.Self):
                 effects.Send(from, new LeafGetReply(get.Id, TreeStatus.Busy, [], Last: true));
                 break;
             case LeafGet get:

@@ -34,7 +34,7 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
     public void OnPage(CopyPut page, Instant now, Effects effects)
     {
         if (node.ShedsWrite(Math.Max(1, node.Settings.MaxStoreBacklog / 2), effects)) return;
-        rows.Trees.PrepareForCopy(now);
+        rows.Trees.PrepareForCopy(page.Rows.Length, now);
 
         // This may start a new generation, so it must precede all merges.
         foreach (var (_, record) in page.Rows) generation.Dots.Meet(record.Clock, effects);

@@ -51,6 +51,32 @@ public class ReplicaCopyTests
         Assert.DoesNotContain(_sent, static message => message is LeafGet);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_that_crashes_during_a_copy_still_receives_every_row(bool joins)
+    {
+        Fill(4_000, Quiet with { MaxTransferRate = 1 << 20 });
+        var node = joins ? Join() : Wipe();
+        Until(() => RowsOf(node) > CopyGet.MaxRows);
+        _cluster.Kill(node);
+        Assert.InRange(RowsOf(node), 1, 3_999);
+        _cluster.Start(node);
+        Until(() => IsFilled(node) && _cluster.IsSettled(joins ? 1 : 0));
+        Assert.Equal(4_000, RowsOf(node));
+    }
+
+    [Fact]
+    public void Another_owners_repair_waits_for_the_copy_instead_of_sending_the_same_rows()
+    {
+        Fill(4_000, Quiet with { MaxTransferRate = 1 << 20 });
+        Wipe();
+        Until(() => RowsOf(Empty) > CopyGet.MaxRows);
+        Assert.True(_cluster.Repair(First));
+        Assert.Equal(4_000, RowsOf(Empty));
+        Assert.DoesNotContain(_sent, static message => message is ReplicaPut);
+    }
+
     [Fact]
     public void An_exchange_completes_a_copy_that_ends_early()
     {
