@@ -46,6 +46,22 @@ public class LargePartitionTests
     }
 
     [Fact]
+    public void The_planted_bug_of_an_empty_page_without_a_cursor_hides_a_key()
+    {
+        var keys = Keys("a").Where(static key => MerkleTree.LeafOf(key, 8) > 100).Take(12_000).ToList();
+        var missing = Keys("b").First(static key => MerkleTree.LeafOf(key, 8) <= 100);
+        Store(First, keys);
+        Store(Second, keys.Append(missing));
+        _cluster.Wire = (from, to, message) =>
+        {
+            if (message is LeafGetReply page) _cluster.SendInstead(from, to, page with { Cursor = null });
+            return message is not LeafGetReply;
+        };
+        Assert.True(_cluster.Repair(First));
+        Assert.True(_cluster.Local(First, missing).IsEmpty);
+    }
+
+    [Fact]
     public void A_cluster_with_an_older_node_uses_no_cursors()
     {
         _cluster.FormatLevels[First] = LeafGetReply.CursorLevel - 1;

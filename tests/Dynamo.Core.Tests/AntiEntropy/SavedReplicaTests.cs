@@ -130,6 +130,18 @@ public sealed class SavedReplicaTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(2, 0, false)]
+    [InlineData(1, 7, false)]
+    [InlineData(1, 0, true)]
+    public void Trees_hide_a_lost_row_only_if_a_planted_bug_omits_the_open_count_or_the_discard_stamp(
+        ulong opens, ulong stamp, bool isHidden)
+    {
+        var before = FillAndStop(StampedStore.Of(_store, opens: 0, stamp: 0));
+        _store.Enqueue([new StoreChange.RemoveRecord(Partition, Keys.First())], static _ => { });
+        Assert.Equal(isHidden, before.SequenceEqual(new LoneReplica(StampedStore.Of(_store, opens, stamp)).Hashes()));
+    }
+
     private static string Name => $"{SavedReplica.NamePrefix}{Partition.Index}";
 
     private static ulong[] FillAndStop(IStorageEngine store)
