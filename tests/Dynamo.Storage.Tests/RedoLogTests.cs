@@ -310,6 +310,38 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Fact]
+    public void A_scan_reads_only_the_logged_records_of_its_page()
+    {
+        using (var first = SqliteEngine.Open(Options)) first.Store(Put(KeyOf(0), Stored(1)), Put(KeyOf(2), Stored(1)));
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Put(KeyOf(1), Stored(1)), Put(KeyOf(3), Stored(1)), Put(KeyOf(4), Stored(1)));
+        var reads = 0;
+        engine.ReadLatency.OnRead = () => reads++;
+
+        Assert.Equal([KeyOf(0), KeyOf(1), KeyOf(2)], engine.Scan(P0, null, 3).Select(static row => row.Key));
+
+        // One read of the database, and one of the log.
+        Assert.Equal(2, reads);
+    }
+
+    [Fact]
+    public void A_scan_returns_no_older_row_for_records_that_leave_the_log_meanwhile()
+    {
+        using (var first = SqliteEngine.Open(Options)) first.Store(Puts(Stored(1)));
+        using var engine = SqliteEngine.Open(Options);
+        engine.Store(Puts(Stored(2)));
+        engine.ReadLatency.OnRead = () =>
+        {
+            engine.ReadLatency.OnRead = null;
+            engine.Store(Remove(KeyOf(1)), Put(KeyOf(2), Stored(3)));
+        };
+
+        Assert.Equal([(KeyOf(0), Stored(2)), (KeyOf(2), Stored(3)), (KeyOf(3), Stored(2))], engine.Scan(P0, null, 3));
+
+        static StoreChange[] Puts(StoredRecord row) => [.. Enumerable.Range(0, 5).Select(i => Put(KeyOf(i), row))];
+    }
+
+    [Fact]
     public void The_log_of_another_database_is_ignored()
     {
         using var engine = SqliteEngine.Open(Options);

@@ -318,13 +318,16 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
         }
     }
 
-    private List<(Key Key, StoredRecord Stored)> Scan(PartitionId partition, Key? after, int limit, bool metadataOnly)
+    // Logged records are read only once the page reaches them. In a large partition, most are beyond its end.
+    private List<(Key Key, StoredRecord Stored)> Scan(
+        PartitionId partition, Key? after, int limit, bool metadataOnly, int spareKeys = 0)
     {
         var range = new KeyRange(null, after);
         var pending = PendingRecords(partition, range);
-        return ScanRecords((reader, corrupt) =>
+        var (wanted, skipped) = ((long)limit + pending.Count + spareKeys, 0);
+        var logged = _memtable.Keys(partition, range, wanted).ConvertAll(static row => (row.Key, (StoredRecord?)null));
+        var page = ScanRecords((reader, corrupt) =>
         {
-            var logged = _memtable.Records(partition, range, pending.Select(static row => row.Key), limit, MaxPageBytes);
             var stored = reader.Records(partition, after, metadataOnly, corrupt)
                 .Select(static (Key, StoredRecord?) (row) => row);
             return MergedPage.Of<StoredRecord?, (Key, StoredRecord Stored)>(
@@ -332,12 +335,25 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
                 static row => row.Stored.Record.BodyBytes);
         });
 
-        // A corrupt record of the redo log is null. It is skipped, and so is the older row that it replaces.
-        static bool Merge(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord) result)
+        // A page that has run past the listed keys may have outdated rows of the database.
+        return skipped > spareKeys && logged.Count == wanted
+            ? Scan(partition, after, limit, metadataOnly, 2 * skipped)
+            : page;
+
+        bool Merge(Key key, bool _, StoredRecord? stored, Pending? latest, out (Key, StoredRecord) result)
         {
-            var current = latest is null ? stored : (latest.Change as StoreChange.PutRecord)?.Stored;
+            var current = latest is null ? stored ?? ReadLogged(key) : (latest.Change as StoreChange.PutRecord)?.Stored;
             result = (key, current!);
             return current is not null;
+        }
+
+        // The record may have left the log since. A corrupt one is skipped, and so is the older row that it replaces.
+        StoredRecord? ReadLogged(Key key)
+        {
+            var read = ReadRow(new RecordRow(partition, key), metadataOnly ? 0 : null);
+            if (read.Status == StoreReadStatus.Failed) throw new StoreFailedException(read.Error!);
+            if (read.Stored is null) skipped++;
+            return read.Stored;
         }
     }
 

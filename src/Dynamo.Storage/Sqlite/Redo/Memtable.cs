@@ -13,9 +13,6 @@ namespace Dynamo.Storage;
 /// </remarks>
 internal sealed class Memtable
 {
-    // Commits need the lock, so a scan releases it after finding this many records.
-    private const int RecordsPerLock = 32;
-
     private readonly Lock _lock = new();
     private readonly LoggedRowTable _rows = new();
     private readonly Dictionary<PartitionId, int> _rowCounts = [];
@@ -101,38 +98,6 @@ internal sealed class Memtable
         {
             lock (_lock) return KeysOf(_rows.CopyBefore(partition, last ?? before).Before(partition, last ?? before));
         });
-
-    /// <summary>Returns the first records of a range: a full page and one more. A corrupt record is null.</summary>
-    /// <param name="partition">The partition.</param>
-    /// <param name="range">The range.</param>
-    /// <param name="replaced">Keys that have queued changes. They are left out, and do not fill the page.</param>
-    /// <param name="limit">The page's maximum number of records.</param>
-    /// <param name="maxBytes">The size at which the page ends.</param>
-    /// <exception cref="SqliteFailure">The log cannot be read.</exception>
-    public List<(Key Key, StoredRecord? Stored)> Records(
-        PartitionId partition, KeyRange range, IEnumerable<Key> replaced, int limit, long maxBytes)
-    {
-        var page = new List<(Key Key, StoredRecord? Stored)>();
-        var (skipped, count, bytes) = (replaced.ToHashSet(), 0, 0L);
-        while (true)
-        {
-            List<(RecordRow Id, LoggedRow Row)> rows;
-            lock (_lock)
-                rows = [.. _rows.In(partition, range).Where(at => !skipped.Contains(at.Id.Key)).Take(RecordsPerLock)];
-            foreach (var (id, row) in rows)
-            {
-                if (!TryRead(id, row, out var stored)) continue;
-                page.Add((id.Key, stored));
-                if (count >= limit || bytes >= maxBytes) return page;
-                if (stored is null) continue;
-                count++;
-                bytes += stored.Record.BodyBytes;
-            }
-
-            if (rows.Count < RecordsPerLock) return page;
-            range = range with { After = rows[^1].Id.Key, Start = rows[^1].Id.Key };
-        }
-    }
 
     /// <summary>Takes a snapshot for an index query. It must be disposed.</summary>
     /// <param name="bucket">The range's bucket, as keys store it.</param>
