@@ -52,6 +52,8 @@ public static class MetricCatalogue
         new("dynamo_dynamodb_throttled_total", MetricKind.Counter, "",
             "Calls that admission control has throttled, by table.", static node => node.ThrottledCalls),
         Gauge("dynamo_requests_in_flight", "Requests being coordinated here.", static node => node.RequestsInFlight),
+        new("dynamo_stage_busy_seconds_total", MetricKind.Counter, "s", "Busy time of each single-threaded stage.",
+            static node => node.Stages?.Samples(node.Store.WriterBusy) ?? []),
         new("dynamo_connections_refused_total", MetricKind.Counter, "",
             "Connections to this process that were rejected, or closed while idle, because file descriptors were running out.",
             static _ => [new Sample(OpenFiles.Rejected)]),

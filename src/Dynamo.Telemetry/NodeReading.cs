@@ -36,6 +36,8 @@ public sealed partial record NodeReading
     /// <summary>The number of messages and frames sent to this cluster's other nodes.</summary>
     public LinkCounts Link { get; init; }
 
+    internal SerialStages? Stages { get; init; }
+
     /// <summary>This node's progress in replicating to a remote cluster; null if none is configured.</summary>
     public LinkProgress? Linked { get; init; }
 

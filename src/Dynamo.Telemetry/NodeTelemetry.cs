@@ -88,6 +88,8 @@ public sealed class NodeTelemetry : IDisposable
     /// <summary>Counters of the messages sent to peer nodes, updated by a runtime that has peer connections.</summary>
     public LinkTraffic Link { get; } = new();
 
+    internal SerialStages Stages { get; } = new();
+
     /// <summary>The cluster's DynamoDB tables.</summary>
     internal TableDirectory Tables { get; }
 
@@ -193,6 +195,7 @@ public sealed class NodeTelemetry : IDisposable
             Counters = ImmutableSortedDictionary<string, long>.Empty,
             RequestsInFlight = _requestsInFlight,
             Link = Link.Counts,
+            Stages = Stages,
             Detours = Link.Detours,
             Engine = _store.Name,
             StorageError = _store.Error,

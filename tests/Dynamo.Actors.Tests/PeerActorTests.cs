@@ -62,6 +62,7 @@ public sealed class PeerActorTests : NodeTestKit
         }
 
         AwaitAssert(() => Assert.Equal(new LinkCounts(1, 0, 5, 0), Wiring.Telemetry.Link.Counts));
+        AwaitAssert(() => Assert.NotEqual(TimeSpan.Zero, Wiring.Telemetry.Stages.Peers.Total));
 
         var batch = Probe(other.Actors.Coordinator).ExpectMsg<FromNodeBatch>();
         Assert.Equal(Node1, batch.From);

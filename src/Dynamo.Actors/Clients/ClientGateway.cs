@@ -46,6 +46,7 @@ internal sealed class ClientGateway : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        using var step = _wiring.Telemetry.Stages.Gateway.Begin();
         switch (message)
         {
             case ClientRequests requests:

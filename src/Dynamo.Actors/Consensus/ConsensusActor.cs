@@ -38,6 +38,7 @@ internal sealed class ConsensusActor : MachineActor
     // A step that has thrown may have left the memory inconsistent, so it must not be saved.
     protected override void OnReceive(object message)
     {
+        using var step = Wiring.Telemetry.Stages.Consensus.Begin();
         _hasFailed = true;
         base.OnReceive(message);
         _hasFailed = false;

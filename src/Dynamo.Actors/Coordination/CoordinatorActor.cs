@@ -27,6 +27,12 @@ internal sealed class CoordinatorActor : MachineActor
         base.PreStart();
     }
 
+    protected override void OnReceive(object message)
+    {
+        using var step = Wiring.Telemetry.Stages.Coordinator.Begin();
+        base.OnReceive(message);
+    }
+
     protected override bool OnInput(object message, Instant now)
     {
         switch (message)

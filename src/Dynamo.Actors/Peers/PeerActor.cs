@@ -90,6 +90,7 @@ internal sealed class PeerActor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        using var step = _wiring.Telemetry.Stages.Peers.Begin();
         switch (message)
         {
             case ToNodes batch:

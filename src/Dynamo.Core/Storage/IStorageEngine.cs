@@ -104,6 +104,9 @@ public sealed record StoreMeasures(
     /// <summary>The free space inside the store's files, which new data fills before they grow.</summary>
     internal long ReusableBytes { get; init; }
 
+    /// <summary>The time that the writer thread has spent on commits, flushes and maintenance.</summary>
+    internal TimeSpan WriterBusy { get; init; }
+
     /// <summary>The id of the key that wraps the store's data key; null if the store is not encrypted.</summary>
     internal string? EncryptionKeyId { get; init; }
 

@@ -267,6 +267,7 @@ public sealed partial class SqliteEngine : IStorageEngine, IRowScanner
             RowCacheHits = hits,
             RowCacheMisses = misses,
             RowCacheBytes = cached,
+            WriterBusy = _writer.Busy,
             ReusableBytes = FreePageBytes(),
             KeysToMigrate = _migrator.KeysLeft,
             EncryptionKeyId = EncryptionKeyId,

@@ -20,6 +20,7 @@ internal sealed class Writer : IDisposable
     private readonly List<QueuedWrite> _batch = [];
     private readonly Overlay _overlay;
     private readonly Thread _thread;
+    private long _busyTicks;
 
     public Writer(SqliteOptions options, Overlay overlay, TransactionRunner transactions)
     {
@@ -39,6 +40,9 @@ internal sealed class Writer : IDisposable
     public WriteCallbacks Callbacks { get; } = new();
 
     public WriterMetrics Metrics { get; } = new();
+
+    /// <summary>The time that the thread has not spent waiting for work.</summary>
+    public TimeSpan Busy => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _busyTicks));
 
     /// <summary>The current write error, or null if writes work.</summary>
     public string? Error => Transactions.Error ?? Transactions.BackgroundError ?? Callbacks.Failure;
@@ -101,10 +105,12 @@ internal sealed class Writer : IDisposable
     {
         while (Queue.TakeBatch(_batch, Transactions.TimeUntilBackgroundWork()))
         {
+            var began = Stopwatch.GetTimestamp();
             var maintenance = Queue.TakeMaintenance();
             if (_batch.Count > 0) WriteBatch();
             maintenance?.Invoke();
             Transactions.RunBackgroundWork(_batch.Sum(static write => Math.Max(1, write.Changes.Count)));
+            Interlocked.Add(ref _busyTicks, Stopwatch.GetTimestamp() - began);
         }
 
         Transactions.Finish();

@@ -32,6 +32,16 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
         }
     }
 
+    [Theory]
+    [InlineData("coordinator")]
+    [InlineData("consensus")]
+    [InlineData("writer")]
+    public void A_stage_that_has_worked_reports_its_busy_time(string stage)
+    {
+        var series = $$"""dynamo_stage_busy_seconds_total{stage="{{stage}}"} """;
+        Assert.NotEqual(series + "0", node.Metrics.Single(line => line.StartsWith(series, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void The_documented_stats_match_the_exported_ones()
     {
