@@ -156,6 +156,13 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "FILE",
     }.AcceptExistingOnly();
 
+    private readonly Option<int> _rate = new("--rate")
+    {
+        Description = "Requests per second that clients send during the steps of the large scenarios.",
+        DefaultValueFactory = static _ => 200,
+        HelpName = "N",
+    };
+
     private readonly Option<int?> _keys = new("--keys")
     {
         Description = "Number of keys: 100 to 10000000. Default: 20000 in peers, 1000000 in peers-growth and "
@@ -173,7 +180,7 @@ internal sealed class BenchCommand : RootCommand
         [
             _rounds, _quick, _only, _seconds, _warmUp, _turns, _rest, _json, _out, _chart, _data, _beside,
             _workloads, _engine, _nodes, _stores, _rows, _events, _targets, _patterns, _keys, _node, _load, _tool,
-            _steps, _valueBytes, _partitions, _vectors,
+            _steps, _valueBytes, _partitions, _rate, _vectors,
         ];
         foreach (var option in options) Add(option);
         var help = Options.OfType<HelpOption>().Single();
@@ -256,7 +263,8 @@ internal sealed class BenchCommand : RootCommand
         var chart = parse.GetValue(_chart);
         error ??= peers.Validate() ?? workloadError ?? CheckChart(chart, scenarios, peers);
         error ??= _events.Check(parse) ?? _targets.Check(parse) ?? _patterns.Check(parse);
-        var large = new LargeOptions(_steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions));
+        var large = new LargeOptions(
+            _steps.Selected(parse), parse.GetValue(_valueBytes), parse.GetValue(_partitions), parse.GetValue(_rate));
         error ??= _steps.Check(parse) ?? large.Validate();
         if (error is not null) return UsageError(error);
 

@@ -204,6 +204,14 @@ internal sealed record Scenario(
             SkippedParts = WriteMeter.SkippedParts,
             Schedule = Schedule.SingleRound,
         },
+        new(
+            PeersTablesScenario.Name, false, "CPU time and bytes written per put, for plain and full tables",
+            PeersTablesScenario.Round)
+        {
+            ComparesBuilds = true,
+            SkippedParts = WriteMeter.SkippedParts,
+            Schedule = new(Rounds: 1, Turns: 2, Seconds: 20, WarmUp: 60),
+        },
         new("links", false, "five nodes on SQLite, 1 ms per hop: client-driven versus server-driven coordination", LinksScenario.Round)
         {
             SkipReason = LinksScenario.SkipReason,
@@ -294,5 +302,6 @@ internal sealed record Scenario(
         .. PeersTable.Limits,
         PeersGrowthScenario.Limit,
         .. VectorScenarios.Limits,
+        PeersTablesScenario.Limit,
     ];
 }

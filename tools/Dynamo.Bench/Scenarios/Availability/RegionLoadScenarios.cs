@@ -88,7 +88,7 @@ internal static class RegionLoadScenarios
         using var target = new HttpCalls(west.TableNodes, cancel);
         await Create(source, target, 0);
         yield return await Measure(OneIdle);
-        await source.ForEach(IdleTables - 1, InFlight, i => Create(source, target, i + 1));
+        await source.ForEach(IdleTables - 1, inFlight: 8, i => Create(source, target, i + 1));
         yield return await Measure(ManyIdle);
 
         async Task<Sample> Measure(string name)

@@ -15,7 +15,7 @@ internal sealed class LargeCluster : IDisposable
     /// <summary>The node that the steps stop and empty. Clients use the others.</summary>
     public const int Subject = 2;
 
-    private const int RequestsPerSecond = 200, CheckedItems = 200;
+    private const int CheckedItems = 200;
 
     // Nodes that join a ring of eight partitions gain this one.
     private static readonly PartitionId OnlyPartition = new(1);
@@ -48,7 +48,8 @@ internal sealed class LargeCluster : IDisposable
     public double LoadingRate { get; private set; }
 
     /// <summary>Writes the first items through the API, and measures the last third of the warm-up.</summary>
-    public async Task<Sample> LoadSample()
+    /// <remarks>If the total is reached before that, it measures the whole load.</remarks>
+    public async Task<Sample> LoadSample(int total)
     {
         if (_workload is TableWorkload table) await table.Create(Calls);
         else await _fleet.SetBucketProperties(BucketWorkload.Bucket, BucketWorkload.Properties, _cancel);
@@ -56,9 +57,9 @@ internal sealed class LargeCluster : IDisposable
 
         // Every partition needs a row that the fill can copy.
         await Insert(_env.Large.Partitions * 16);
-        await Insert(int.MaxValue, (_env.WarmUp * 2 / 3.0) - clock.Elapsed.TotalSeconds);
-        var (before, began) = (Items.Count, clock.Elapsed);
-        await Insert(int.MaxValue, _env.WarmUp / 3.0);
+        await Insert(total - Items.Count, (_env.WarmUp * 2 / 3.0) - clock.Elapsed.TotalSeconds);
+        var (before, began) = Items.Count < total ? (Items.Count, clock.Elapsed) : default;
+        await Insert(total - Items.Count, _env.WarmUp / 3.0);
         LoadingRate = (Items.Count - before) / (clock.Elapsed - began).TotalSeconds;
         await UntilWhole();
         return new Sample("load", ("items", Items.Count), (LargeScenario.Rate, LoadingRate));
@@ -71,7 +72,7 @@ internal sealed class LargeCluster : IDisposable
         await Task.WhenAll(Members.Select(_fleet.Kill));
         var clock = Stopwatch.StartNew();
         using (var stores = new StoppedStores(Members.Select(_fleet.FolderOf)))
-            await stores.Fill(NewItems(Math.Max(0, total - Items.Count)), _env.Large.Partitions, _cancel);
+            await stores.Fill(NewItems(total - Items.Count), _env.Large.Partitions, _cancel);
         var seconds = clock.Elapsed.TotalSeconds;
         await Start(Members);
         await UntilWhole();
@@ -96,7 +97,7 @@ internal sealed class LargeCluster : IDisposable
     public async Task<Sample> Serve(Task until)
     {
         var record = new EventRecord();
-        await Loop.Open(RequestsPerSecond, until, (i, due) => record.Add(RequestOutcome.Of(() => Send(i), due)));
+        await Loop.Open(_env.Large.Rate, until, (i, due) => record.Add(RequestOutcome.Of(() => Send(i), due)));
         await record.Save(_env.Logs, "requests", _cancel);
         return record.ToSample("");
 

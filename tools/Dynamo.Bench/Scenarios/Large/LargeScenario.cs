@@ -59,8 +59,9 @@ internal static class LargeScenario
         await using var fleet = await NodeFleet.Start(env, LargeCluster.Copies, "sqlite", cancel, more: 2);
         using var cluster = new LargeCluster(env, fleet, data, cancel);
         using var steps = new LargeSteps(env, fleet, cluster, cancel);
-        yield return await cluster.LoadSample();
-        yield return await cluster.Fill(env.Peers.Keys ?? DefaultItems);
+        var total = env.Peers.Keys ?? DefaultItems;
+        yield return await cluster.LoadSample(total);
+        if (cluster.Items.Count < total) yield return await cluster.Fill(total);
         foreach (var step in LargeOptions.AllSteps.Intersect(options.Steps))
         {
             if (await steps.Run(step) is not { } sample) continue;

@@ -14,7 +14,7 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     : IDisposable
 {
     private const string TableType = "dynamodb-tables.written-only-through-the-dynamodb-api-of-this-cluster";
-    private const int MaxMissed = 200_000;
+    private const int MaxMissed = 200_000, MaxWarmSeconds = 30;
 
     // The catalog and the background jobs keep a few rows.
     private const int OtherRows = 50;
@@ -208,7 +208,7 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
     {
         if (_warmed == fleet.ProcessOf(0)) return;
         _warmed = fleet.ProcessOf(0);
-        await cluster.Serve(Task.Delay(TimeSpan.FromSeconds(env.WarmUp / 3.0), cancel));
+        await cluster.Serve(Task.Delay(TimeSpan.FromSeconds(Math.Min(env.WarmUp / 3.0, MaxWarmSeconds)), cancel));
     }
 
     private async Task Wipe(int node)
