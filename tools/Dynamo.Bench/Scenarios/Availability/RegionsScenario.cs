@@ -50,7 +50,7 @@ internal sealed class RegionsScenario(
         {
             string[] region =
                 [$"dynamo.dynamodb.region={name}", $"dynamo.dynamodb.peers.{peer}.endpoints={toPeer.Url}"];
-            var own = env with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. region] };
+            var own = env.Within(name) with { ServesDynamoDb = true, NodeSettings = [.. env.NodeSettings, .. region] };
             return NodeFleet.Start(own, env.Nodes, env.Engine, cancel, name: name);
         }
     }
