@@ -1,4 +1,5 @@
 using Amazon.DynamoDBv2.Model;
+using Dynamo.Embedded;
 
 namespace Dynamo.Cli.Tests.Copy;
 
@@ -42,4 +43,7 @@ public sealed class VectorCopyTests : TableCopyFixture
         Assert.Equal(6, Assert.Single(found.SearchResults).Score);
         await Eventually(async () => (await Run(target, "status")).Text.Contains("vector index similar"));
     }
+
+    private static Task<ToolRun> Run(EmbeddedCluster cluster, params string[] line) =>
+        ToolRun.Of([.. line, "--url", cluster["node1"].Url]);
 }
