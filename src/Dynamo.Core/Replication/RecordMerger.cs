@@ -34,7 +34,10 @@ internal sealed class RecordMerger(ReplicaContext node, ReplicaGeneration genera
     public void OnPage(CopyPut page, Instant now, Effects effects)
     {
         if (node.ShedsWrite(Math.Max(1, node.Settings.MaxStoreBacklog / 2), effects)) return;
-        rows.Trees.PrepareForCopy(page.Rows.Length, now);
+
+        // As in the transfer rate, a large row counts as several.
+        var size = page.Rows.Sum(static row => 1 + (int)(row.Record.EstimatedSize / TransferThrottle.MinRowBytes));
+        rows.Trees.PrepareForCopy(size, now);
 
         // This may start a new generation, so it must precede all merges.
         foreach (var (_, record) in page.Rows) generation.Dots.Meet(record.Clock, effects);
