@@ -36,6 +36,7 @@ public sealed class TelemetryTests
         Assert.Equal((4, 1, true), (reading.BytesWritten.Sum, reading.Siblings.Sum, reading.IsServing));
         Assert.True(reading.TimesOf("put").Sum > 0);
         Assert.Equal(["node2", "node3"], reading.Peers.Keys);
+        Assert.NotEqual(TimeSpan.Zero, reading.Stages!.Coordinator.Total);
         lock (ended)
         {
             var get = Assert.Single(ended, a => a.OperationName == "dynamo.get" && name.Equals(a.GetTagItem("dynamo.cluster")));

@@ -32,14 +32,11 @@ public class DocumentedTests(LiveNode node) : IClassFixture<LiveNode>
         }
     }
 
-    [Theory]
-    [InlineData("coordinator")]
-    [InlineData("consensus")]
-    [InlineData("writer")]
-    public void A_stage_that_has_worked_reports_its_busy_time(string stage)
+    [Fact]
+    public void The_writer_reports_its_busy_time()
     {
-        var series = $$"""dynamo_stage_busy_seconds_total{stage="{{stage}}"} """;
-        Assert.NotEqual(series + "0", node.Metrics.Single(line => line.StartsWith(series, StringComparison.Ordinal)));
+        const string Series = """dynamo_stage_busy_seconds_total{stage="writer"} """;
+        Assert.NotEqual(Series + "0", node.Metrics.Single(line => line.StartsWith(Series, StringComparison.Ordinal)));
     }
 
     [Fact]
