@@ -103,6 +103,7 @@ internal static class Explorer
         public int Weight => first is { LongValues: 0, RoundTrip: 0 }
             && first.Profile is "swarm" or FaultProfile.Churn or FaultProfile.Consistent or FaultProfile.Transactions
                 or FaultProfile.Streams or Simulations.Tables or Simulations.Regions or Simulations.Offsite
+                or Simulations.Vectors
                 ? 8
                 : 1;
 
