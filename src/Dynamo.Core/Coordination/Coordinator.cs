@@ -406,8 +406,7 @@ public sealed class Coordinator : INodeMachine
         DeleteRequest { Context.IsEmpty: true } delete => new InFlightDelete(_node, origin, delete),
         DeleteRequest delete =>
             new InFlightPut(_node, origin, "delete", new PutRequest(delete.Key, delete.Context, null, delete.Options)),
-        IncrementRequest add =>
-            new InFlightPut(_node, origin, "increment", new PutRequest(add.Key, default, null, add.Options), add.Delta),
+        IncrementRequest add => new InFlightIncrement(_node, origin, add),
         ConsistentWriteRequest write => new InFlightConsistent(_node, origin, write),
         CommitRequest commit => new InFlightCommit(_node, origin, commit),
         ReadTogetherRequest read => new InFlightReadTogether(_node, origin, read),

@@ -41,6 +41,29 @@ public class IncrementTests
         Assert.False(shown.Context.IsEmpty);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_returned_value_includes_acknowledged_increments_that_the_coordinator_has_missed(bool isForwarded)
+    {
+        Watch((_, to, message) => to != _owners[0] || message is not ReplicaPut);
+        Assert.IsType<Stored>(_cluster.Increment(_owners[1], Visits, 100));
+        Assert.True(_cluster.Local(_owners[0], Visits).IsEmpty);
+
+        var node = isForwarded ? _outside : _owners[0];
+        var shown = Assert.IsType<Stored>(_cluster.Increment(node, Visits, 5, new PutOptions { ReturnBody = true }));
+        Assert.Equal(105, Counter.ValueOf(shown.Siblings));
+    }
+
+    [Fact]
+    public void An_increment_is_acknowledged_although_the_read_of_its_value_times_out()
+    {
+        Watch(static (_, _, message) => message is not (ReplicaGetReply or ReplicaDigestReply));
+        var options = new PutOptions { ReturnBody = true, Timeout = TimeSpan.FromMilliseconds(200) };
+        var shown = Assert.IsType<Stored>(_cluster.Increment(_outside, Visits, 5, options));
+        Assert.Equal(5, Counter.ValueOf(shown.Siblings));
+    }
+
     [Fact]
     public void A_delete_removes_the_entries_it_read_and_a_concurrently_incremented_entry_survives_whole()
     {

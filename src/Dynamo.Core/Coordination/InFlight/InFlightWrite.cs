@@ -329,10 +329,9 @@ internal abstract class InFlightWrite(
     }
 }
 
-/// <summary>A put, a delete with a context, or an increment.</summary>
-/// <remarks><paramref name="delta"/> is the amount to add to a counter, or null for other writes.</remarks>
-internal sealed class InFlightPut(CoordinatingNode node, RequestOrigin origin, string operation, PutRequest put, long? delta = null)
-    : InFlightWrite(node, origin, operation, put.Options.Timeout, delta)
+/// <summary>A put, or a delete with a context.</summary>
+internal sealed class InFlightPut(CoordinatingNode node, RequestOrigin origin, string operation, PutRequest put)
+    : InFlightWrite(node, origin, operation, put.Options.Timeout)
 {
     public override Key Key => put.Key;
 
