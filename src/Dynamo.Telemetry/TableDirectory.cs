@@ -104,6 +104,10 @@ internal sealed record TableSummary(
     /// <summary>Whether the table has a stream that has not ended.</summary>
     public bool HasStream { get; init; }
 
+    public bool HasRecovery { get; init; }
+
+    public bool IsDeletionProtected { get; init; }
+
     /// <summary>The state of a global table, or null if the table has no replica in another region.</summary>
     public ReplicationSummary? Replication { get; init; }
 }

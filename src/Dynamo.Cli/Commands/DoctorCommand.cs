@@ -17,7 +17,8 @@ internal static class DoctorCommand
         Checks the settings, ports, data directory, disk, SQLite library, open file limit, authentication and TLS, token
         files, certificate expiry, and connectivity to the other members. If the node is running, also checks that it is
         ready. With --url, compares settings, clocks and versions with a running cluster. Run it as the node's user.
-        With --url and no --config, checks only the cluster.
+        With --url and no --config, checks only the cluster. --production adds the checks of the production checklist:
+        nodes, zones, partitions, storage engines, and the backups and protection of tables.
 
         Examples:
           dynamo doctor --config config/production.conf
@@ -27,7 +28,7 @@ internal static class DoctorCommand
 
         Exit codes:
           0  no check failed; there may be warnings
-          1  a check failed: the node would not start or would not work
+          1  a check failed: the node would not start or would not work; with --production, also after a warning
         """;
 
     public static Command Create(Session session)
@@ -36,10 +37,19 @@ internal static class DoctorCommand
         var settings = new Option<string[]>("--set") { Description = "Override a setting of the file. Repeatable.", HelpName = "KEY=VALUE" };
         var program = new Option<FileInfo?>("--node-program") { Description = "The node program. Default: Dynamo.Node.dll next to this program.", HelpName = "PATH" };
         var reference = new Option<bool>("--reference") { Description = "List every setting with its unit, range and default, without running checks." };
-        var command = new DocumentedCommand("doctor", Summary, Details) { config, settings, program, reference };
+        var production = new Option<bool>("--production")
+        {
+            Description = "Also check the production checklist, and fail on any warning. Requires --url.",
+        };
+        var command = new DocumentedCommand("doctor", Summary, Details)
+        {
+            config, settings, program, reference, production,
+        };
         command.Validators.Add(result =>
         {
-            if (!result.GetValue(reference) && result.GetResult(config) is null
+            if (result.GetValue(production) && result.GetResult(session.Url) is not { Implicit: false })
+                result.AddError("--production checks a running cluster. Specify one of its nodes with --url.");
+            else if (!result.GetValue(reference) && result.GetResult(config) is null
                 && result.GetResult(session.Url) is not { Implicit: false })
                 result.AddError("Specify the configuration to check with --config FILE.");
         });
@@ -50,7 +60,7 @@ internal static class DoctorCommand
             if ((file is not null || parse.GetValue(reference)) && !File.Exists(node))
                 throw new CommandFailure(ExitCode.Usage, $"{node} does not exist. Specify the node program with --node-program.");
             if (parse.GetValue(reference)) return await Reference(node, session, cancel);
-            var findings = new List<Finding>();
+            var (findings, isProduction) = (new List<Finding>(), parse.GetValue(production));
             var nodeConfig = file is null ? null
                 : await Check(node, file.FullName, parse.GetValue(settings) ?? [], findings, cancel);
             if (nodeConfig is not null)
@@ -62,10 +72,12 @@ internal static class DoctorCommand
 
             // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
             if (parse.GetResult(session.Url) is { Implicit: false })
-                findings.AddRange(await ClusterChecks.Run(parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig));
+                findings.AddRange(await ClusterChecks.Run(
+                    parse.GetValue(session.Url)!, session.Access(parse), cancel, nodeConfig, isProduction));
             if (session.WantsJson(parse)) session.Terminal.Json(findings);
             else Show(session.Terminal, findings);
-            return findings.Exists(static f => f.Level == "fail") ? ExitCode.Failure : ExitCode.Success;
+            var hasFailed = findings.Exists(f => f.Level == "fail" || (isProduction && f.Level == "warn"));
+            return hasFailed ? ExitCode.Failure : ExitCode.Success;
         });
         return command;
     }

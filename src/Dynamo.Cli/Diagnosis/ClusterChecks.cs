@@ -16,7 +16,9 @@ internal static class ClusterChecks
     /// <param name="access">The credentials and TLS settings.</param>
     /// <param name="cancel">Cancels the checks.</param>
     /// <param name="config">A node configuration to compare with the cluster; null for none.</param>
-    public static async Task<IReadOnlyList<Finding>> Run(Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null)
+    /// <param name="isProduction">Whether to add the <see cref="ProductionChecks"/>.</param>
+    public static async Task<IReadOnlyList<Finding>> Run(
+        Uri url, NodeAccess access, CancellationToken cancel, JsonObject? config = null, bool isProduction = false)
     {
         try
         {
@@ -49,7 +51,8 @@ internal static class ClusterChecks
             }
 
             findings.AddRange(await CheckContacts(new SafetyClient(client, access), cancel));
-            findings.AddRange(await TableChecks.Run(client, cluster.Members.Count, reports, cancel));
+            if (isProduction) findings.AddRange(ProductionChecks.OfNodes(cluster.Members, reports));
+            findings.AddRange(await TableChecks.Run(client, cluster.Members.Count, reports, isProduction, cancel));
             foreach (var problem in EncryptionChecks.KeyFileProblems(reports))
                 findings.Add(Finding.Fail("encryption", problem, ""));
             if (EncryptionChecks.OfCluster(reports) is { } encryption) findings.Add(encryption);

@@ -10,17 +10,19 @@ internal static class TableChecks
     private const int PartitionedFromNodes = 10;
 
     public static async Task<IEnumerable<Finding>> Run(
-        NodeClient node, int nodes, IEnumerable<(string, JsonNode?)> reports, CancellationToken cancel)
+        NodeClient node, int nodes, IEnumerable<(string, JsonNode?)> reports, bool isProduction,
+        CancellationToken cancel)
     {
         try
         {
             var listing = await node.JsonIfFound(HttpMethod.Get, "/admin/tables", cancel);
-            return Of(listing, nodes).Concat(EncryptionChecks.OfTables(listing, reports));
+            return Of(listing, nodes).Concat(EncryptionChecks.OfTables(listing, reports))
+                .Concat(isProduction ? ProductionChecks.OfTables(listing) : []);
         }
         catch (CommandFailure failure)
         {
             // A node before version 0.5.0 has no tables, and no endpoint for them.
-            if (failure.ExitCode is not (ExitCode.Unavailable or ExitCode.Unreachable)) return [];
+            if (!isProduction && failure.ExitCode is not (ExitCode.Unavailable or ExitCode.Unreachable)) return [];
             return [Finding.Warn("tables", $"They cannot be listed: {failure.Message}", "See 'dynamo status'.")];
         }
     }

@@ -86,6 +86,8 @@ internal static class TableSummaries
             Arn = table.Arn,
             KmsKey = table.Settings.KmsKey,
             HasStream = table.History?.Streams is [.., { Ends.IsEmpty: true }],
+            HasRecovery = table.History?.RecoveryDays > 0,
+            IsDeletionProtected = table.IsDeletionProtected,
             Replication = await ReplicaStatus.Summarize(catalog.Store, table, TimeProvider.System.GetUtcNow())
                 .ConfigureAwait(false),
         };

@@ -90,6 +90,8 @@ internal static class TablesEndpoint
         json.WriteString("arn", table.Arn);
         json.WriteString("kms_key", table.KmsKey);
         json.WriteBoolean("stream", table.HasStream);
+        json.WriteBoolean("point_in_time_recovery", table.HasRecovery);
+        json.WriteBoolean("deletion_protection", table.IsDeletionProtected);
         json.WriteString("status", table.Status);
         json.WriteStrings("keys", table.Keys);
         if (table.Items is { } items) json.WriteNumber("items", items);
