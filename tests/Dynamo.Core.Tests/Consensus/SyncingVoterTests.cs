@@ -172,6 +172,40 @@ public sealed class SyncingVoterTests
     }
 
     [Fact]
+    public void Reading_a_key_during_a_refill_writes_nothing()
+    {
+        var c = new ConsistentCluster();
+        c.Put(c.Owners[0], "a");
+        c.Run(1);
+        StartSync(c, c.Owners[2]);
+
+        Assert.All(c.Owners.Take(2), node => Assert.Equal("a", c.Read(node)));
+
+        Assert.Equal(1, c.RowAt(c.Owners[0]).Promised.Epoch);
+        Assert.False(c.RowAt(c.Owners[2]).Exists);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_read_during_a_refill_runs_a_round_if_the_sources_differ(int reader)
+    {
+        var c = new ConsistentCluster();
+        var (current, stale) = (c.Owners[0], c.Owners[1]);
+        c.Put(current, "old");
+        c.Run(10);
+        c.Cluster.Wire = (_, to, _) => to != stale;
+        c.Put(current, "new");
+        StartSync(c, c.Owners[2]);
+        Assert.NotEqual(c.RowAt(current).Accepted, c.RowAt(stale).Accepted);
+
+        Assert.Equal("new", c.Read(c.Owners[reader]));
+
+        c.Run(1);
+        Assert.All(c.Owners, node => Assert.Equal(2, c.RowAt(node).Accepted.Epoch));
+    }
+
+    [Fact]
     public void A_row_of_an_earlier_epoch_that_only_a_majority_has_is_not_read_without_a_round()
     {
         var c = new ConsistentCluster();

@@ -86,14 +86,16 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
 
         // A queued accept is no vote yet: a crash would undo it after the reader has counted it towards a majority.
         // The sync may still replace the row with any ballot of an earlier epoch.
-        if (!group.HasSynced(row))
+        if (!group.HasSynced(row) && !group.ReadsUnsynced(node.View))
         {
             node.Send(from, PaxosReply.Abstention(read.Id));
             return;
         }
 
         node.Effects.Observe(Observation.ReplicaRead.Instance);
-        var reply = new PaxosReply(read.Id, Vote.Granted, row.Promised, row.Accepted, Record.Empty);
+        var reply = group.HasSynced(row)
+            ? new PaxosReply(read.Id, Vote.Granted, row.Promised, row.Accepted, Record.Empty)
+            : UnsyncedReads.Report(read.Id, group.IsOwnSource, row.Accepted);
         if (isQueued) node.SendWhenDurable(from, reply);
         else node.Send(from, reply);
     }

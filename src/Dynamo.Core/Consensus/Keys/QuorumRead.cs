@@ -7,6 +7,7 @@ namespace Dynamo.Core;
 /// a round would prefer. Such a row therefore needs every voter. Each has synced the key and so copies no other ballot,
 /// which leaves this row as the only one that any round of this epoch or a later one can start from. An
 /// <see cref="EpochSettlement"/> rules out such higher ballots for all rows at once, and a majority then suffices.
+/// <see cref="UnsyncedReads"/> covers the time before the voters have synced the key.
 /// </remarks>
 internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key key, PendingOperation pending)
     : ConsensusTask(node)
@@ -19,6 +20,9 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     private ConsistentRow _row;
     private VoteCount _votes;
     private PaxosRead? _request;
+
+    // The voters that have no objection to the row, but lack it.
+    private int _lacking;
 
     private bool NeedsEveryVoter =>
         !_isEpochSettled && !_row.Accepted.IsNone && _row.Accepted.Epoch != _configuration.Epoch;
@@ -51,7 +55,9 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
     {
         if (response is not PaxosReply reply) return;
         Node.Reads.Add(from == _latestQuery.Voter ? _latestQuery.At : _startedAt, Node.Now);
-        Count(from, reply.Vote == Vote.Granted && reply.Accepted == _row.Accepted);
+        var hasRow = reply.Accepted == _row.Accepted;
+        var isUnsynced = NeedsEveryVoter && UnsyncedReads.Admits(reply, _row.Accepted);
+        Count(from, isUnsynced || (reply.Vote == Vote.Granted && hasRow), lacksRow: isUnsynced && !hasRow);
     }
 
     public override void OnTimer()
@@ -60,13 +66,20 @@ internal sealed class QuorumRead(ConsensusNode node, ConsensusGroup group, Key k
         else if (!QueryNextVoter()) FallBack();
     }
 
-    private bool MayReturn(ConsistentRow row) => group.HasSynced(row) && row.IsReadableAt(Node.Now, Node.View)
-        && (!IsClear || row.Record.Changes.IsEmpty);
+    private bool MayReturn(ConsistentRow row) =>
+        (group.HasSynced(row) || (!row.Accepted.IsNone && group.IsOwnSource && group.ReadsUnsynced(Node.View)))
+        && row.IsReadableAt(Node.Now, Node.View) && (!IsClear || row.Record.Changes.IsEmpty);
 
     // Only as many voters are queried as a majority needs. Another is added for each that disagrees or is slow.
-    private void Count(NodeId voter, bool agrees)
+    private void Count(NodeId voter, bool agrees, bool lacksRow = false)
     {
         if (!_votes.Add(voter, agrees)) return;
+        if (lacksRow && _configuration.Voters.Length - ++_lacking < _configuration.Majority)
+        {
+            FallBack();
+            return;
+        }
+
         if (NeedsEveryVoter ? _votes.IsUnanimous : _votes.HasMajority)
         {
             Stop();

@@ -122,6 +122,7 @@ internal enum Vote
     Granted,
 
     /// <summary>The acceptor has promised a ballot that excludes this one.</summary>
+    /// <remarks>A read has no ballot. For it, this marks a report of <see cref="UnsyncedReads"/>.</remarks>
     Preempted,
 
     /// <summary>The node does not vote in this epoch, or its store is failing or overloaded.</summary>
