@@ -67,6 +67,10 @@ internal sealed class BackgroundBudget : ConsensusTask
     public void OnPageCopied() =>
         _copyingUntil = _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
 
+    /// <summary>Postpones comparisons on a source, whose load would slow down the peer's copy.</summary>
+    public void OnPageServed() =>
+        _comparisonsPausedUntil = Node.Now + (Node.Settings.ReplicaTimeout * ReplicaTimeoutsAfterCopy);
+
     /// <summary>Postpones comparisons for a round that one has started, which costs more than its whole page.</summary>
     public void OnRepair() => _comparisonsPausedUntil = Instant.Min(
         Later(_comparisonsPausedUntil, Node.Now) + (RoundCost / Node.BackgroundShare()),

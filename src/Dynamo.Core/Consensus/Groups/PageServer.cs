@@ -42,6 +42,7 @@ internal sealed class PageServer(ConsensusNode node, ConsensusGroup group) : Con
 
     private void Charge(Message request, Message? response)
     {
+        if (WantsRecords(request)) Node.Budget.OnPageServed();
         if (WantsRecords(request) && response is RowsReply reply)
             Node.Budget.Transfers.Charge(reply.Rows.Length, RowPage.SizeOf(reply.Rows), Node.Now);
         else Node.Budget.ChargeKeys();
