@@ -116,19 +116,22 @@ internal sealed class AcceptReplay(
         Transmit();
     }
 
+    // The vote reads each row again, so this filter skips the checks for damage, which triple the cost of an insert.
     private bool TryFindMissing()
     {
-        var keys = accepts.Select(static accept => accept.Key);
-        if (!TryPrefetch(() => PlanFor(ReadLane.Background, Node.View.Ring, keys, withValues: false))) return false;
-        if (ReadLocal(keys) is not { } local)
-        {
-            End(isComplete: false);
-            return false;
-        }
-
+        var ring = Node.View.Ring;
+        if (!TryPrefetch(() => new FetchPlan(ReadLane.Background, store => FindMissing(store)))) return false;
         Node.Budget.ChargeKeys();
-        _missing = [.. keys.Where((_, i) => accepts[i].Accepted > local[i]?.Row.Accepted).Distinct()];
+        _missing = [.. FindMissing(Node.Store).Where(key => GroupOf(Node, key) is { IsServing: true }).Distinct()];
         return true;
+
+        List<Key> FindMissing(INodeStore store) =>
+        [
+            .. from accept in accepts
+               let own = ConsistentRow.Of(store.ReadOutline(ring.PartitionOf(accept.Key), accept.Key).Stored)
+               where accept.Accepted > own.Accepted
+               select accept.Key,
+        ];
     }
 
     // A request keeps its id, so the response to any copy counts.
