@@ -5,7 +5,7 @@ namespace Dynamo.DynamoDb;
 internal sealed class TablePurge(SweepStore store, Catalog catalog)
     : Job("Purging the deleted table with the id", slots: 2)
 {
-    private const int IdlePagesPerStep = 4;
+    private const int IdlePagesPerStep = 8, MaxSwapBytes = 512 << 10;
     private static readonly TimeSpan SecondPassAfter = TimeSpan.FromHours(1);
 
     private (long At, TimeSpan Interval) _listed;
@@ -109,12 +109,13 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     // The check lists all tables, so one covers the keys of many reads.
     private async Task<ScanCursor?> DeletePage(DeletedTable table, PartPage part, CancellationToken cancel)
     {
-        List<(Key Key, long Version, ReadOnlyMemory<byte> Context)> items = [];
+        List<Target> items = [];
         ScanCursor? next = part.From;
         while (next is { } from && items.Count <= store.Limits.SmallTableItems)
         {
             var page = await store.Scan(table.Bucket, from, through: part.Last).ConfigureAwait(false);
-            foreach (var (key, found) in page.Items) items.Add((key, ItemRow.Of(found).Version, found.Context));
+            foreach (var (key, found) in page.Items)
+                items.Add(new(key, ItemRow.Of(found).Version, found.Context, found.Siblings[0].Value!.Body.Length));
             if ((next = page.Next) is not null) await part.EndStep().ConfigureAwait(false);
         }
 
@@ -124,7 +125,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
         foreach (var step in items.Chunk(store.Limits.PageSize * (store.AreClientsActive ? 1 : IdlePagesPerStep)))
         {
             var batches = step.GroupBy(item => store.Node.Ring.PartitionOf(item.Key))
-                .SelectMany(static partition => partition.Chunk(BulkWriteRequest.MaxRows));
+                .SelectMany(partition => partition.Chunk(SwapSizeFor(partition)));
             await SweepStore.ForEach(batches, batch => Delete(batch, cancel), cancel).ConfigureAwait(false);
             if (step.Length < items.Count) await part.EndStep().ConfigureAwait(false);
         }
@@ -133,7 +134,12 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
         return next;
     }
 
-    private async Task Delete((Key Key, long Version, ReadOnlyMemory<byte> Context)[] batch, CancellationToken cancel)
+    // A prepare stores each value again, and the votes of clients wait behind it.
+    private int SwapSizeFor(IEnumerable<Target> items) => Math.Clamp(
+        (int)(MaxSwapBytes / (1 + items.Average(static item => item.Bytes))),
+        1, store.AreClientsActive ? BulkWriteRequest.MaxRows : BulkSwapRequest.MaxRows);
+
+    private async Task Delete(Target[] batch, CancellationToken cancel)
     {
         var swap = new BulkSwapRequest([.. batch.Select(static item => (item.Key, item.Version, (Value?)null))]);
         var isDone = false;
@@ -149,4 +155,6 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     private async Task<bool> IsStillDeleted(DeletedTable table) =>
         await store.Read(TableType.DeletedKey(table.Id)).ConfigureAwait(false) is not null
         && !(await catalog.ListKeptIds().ConfigureAwait(false)).Contains(table.Id);
+
+    private readonly record struct Target(Key Key, long Version, ReadOnlyMemory<byte> Context, int Bytes);
 }

@@ -24,7 +24,7 @@ internal sealed class InFlightBulkWrite(CoordinatingNode node, RequestOrigin ori
     {
         var (bucket, partition) = (keys[0].Bucket, view.Ring.PartitionOf(keys[0]));
         Invariant.Holds(
-            keys.Count <= BulkWriteRequest.MaxRows
+            keys.Count <= BulkSwapRequest.MaxRows
             && keys.TrueForAll(key => key.Bucket == bucket && view.Ring.PartitionOf(key) == partition),
             "A bulk write has one page of one bucket and partition.");
         return view.FormatLevel < BulkWriteRequest.Level
