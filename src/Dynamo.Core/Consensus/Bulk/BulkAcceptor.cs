@@ -29,7 +29,7 @@ internal static class BulkAcceptor
             if (vote.IsAccept) node.ReportToWatchers(key);
             if (vote.IsAccept) node.Journal.Add(key, ballot);
             var put = group.Rows.Put(key, row, mayChangeVersion: vote.IsAccept);
-            changes.Add(vote.IsAccept || vote.Digest is not null ? put with { SkipsCache = true } : put);
+            changes.Add(vote.IsAccept ? put with { SkipsCache = true } : put);
             if (group.IsServing) group.Reaper.Track(key, row);
         }
 
