@@ -23,6 +23,7 @@ public class ProductionChecklistTests
         Assert.Matches("^warn .*: logged.$", Assert.Single(findings["deletion"]));
         Assert.Matches("^warn .*: kept, logged.$", Assert.Single(findings["backups"]));
         Assert.Equal("warn The ring has 8.", Assert.Single(findings["partitions"]));
+        Assert.StartsWith("warn ", Assert.Single(findings["configuration"]));
         Assert.StartsWith("ok ", Assert.Single(findings["storage"]));
     }
 }

@@ -70,6 +70,10 @@ internal static class DoctorCommand
                 if (running is { Finding: var finding }) findings.Add(finding);
             }
 
+            if (isProduction && file is null)
+                findings.Add(Finding.Warn(
+                    "configuration", "TLS, authentication and the disk were not checked.", "Add --config FILE."));
+
             // Compare with a cluster only if --url is explicit: an unrelated one may run at the default address.
             if (parse.GetResult(session.Url) is { Implicit: false })
                 findings.AddRange(await ClusterChecks.Run(

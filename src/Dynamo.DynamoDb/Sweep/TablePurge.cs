@@ -124,8 +124,7 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
         if (items.Count > 0 && !await IsStillDeleted(table).ConfigureAwait(false)) throw new TaskSupersededException();
         foreach (var step in items.Chunk(store.Limits.PageSize * (store.AreClientsActive ? 1 : IdlePagesPerStep)))
         {
-            var batches = step.GroupBy(item => store.Node.Ring.PartitionOf(item.Key))
-                .SelectMany(partition => partition.Chunk(SwapSizeFor(partition)));
+            var batches = step.GroupBy(item => store.Node.Ring.PartitionOf(item.Key)).SelectMany(Batches);
             await SweepStore.ForEach(batches, batch => Delete(batch, cancel), cancel).ConfigureAwait(false);
             if (step.Length < items.Count) await part.EndStep().ConfigureAwait(false);
         }
@@ -135,9 +134,11 @@ internal sealed class TablePurge(SweepStore store, Catalog catalog)
     }
 
     // A prepare stores each value again, and the votes of clients wait behind it.
-    private int SwapSizeFor(IEnumerable<Target> items) => Math.Clamp(
-        (int)(MaxSwapBytes / (1 + items.Average(static item => item.Bytes))),
-        1, store.AreClientsActive ? BulkWriteRequest.MaxRows : BulkSwapRequest.MaxRows);
+    private IEnumerable<Target[]> Batches(IEnumerable<Target> items)
+    {
+        var (bytes, maxRows) = (0L, store.AreClientsActive ? BulkWriteRequest.MaxRows : BulkSwapRequest.MaxRows);
+        return items.GroupBy(item => (bytes += item.Bytes) / MaxSwapBytes).SelectMany(part => part.Chunk(maxRows));
+    }
 
     private async Task Delete(Target[] batch, CancellationToken cancel)
     {

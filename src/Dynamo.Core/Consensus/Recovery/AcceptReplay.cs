@@ -120,18 +120,22 @@ internal sealed class AcceptReplay(
     private bool TryFindMissing()
     {
         var ring = Node.View.Ring;
-        if (!TryPrefetch(() => new FetchPlan(ReadLane.Background, store => FindMissing(store)))) return false;
+        if (!TryPrefetch(() => new FetchPlan(ReadLane.Background, store => Read(store)))) return false;
+        var local = Read(Node.Store);
+        if (local.Exists(static read => read.Status == StoreReadStatus.Failed))
+        {
+            End(isComplete: false);
+            return false;
+        }
+
         Node.Budget.ChargeKeys();
-        _missing = [.. FindMissing(Node.Store).Where(key => GroupOf(Node, key) is { IsServing: true }).Distinct()];
+        var newer = accepts.Where((accept, i) => accept.Accepted > ConsistentRow.Of(local[i].Stored).Accepted
+            && GroupOf(Node, accept.Key) is { IsServing: true });
+        _missing = [.. newer.Select(static accept => accept.Key).Distinct()];
         return true;
 
-        List<Key> FindMissing(INodeStore store) =>
-        [
-            .. from accept in accepts
-               let own = ConsistentRow.Of(store.ReadOutline(ring.PartitionOf(accept.Key), accept.Key).Stored)
-               where accept.Accepted > own.Accepted
-               select accept.Key,
-        ];
+        List<StoreRead> Read(INodeStore store) =>
+            [.. accepts.Select(accept => store.ReadOutline(ring.PartitionOf(accept.Key), accept.Key))];
     }
 
     // A request keeps its id, so the response to any copy counts.
