@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Dynamo.Telemetry;
 
-/// <summary>The busy times of the actors through which all of a node's requests pass.</summary>
+/// <summary>The busy times of the actors on the request path of which a node has only one.</summary>
 internal sealed class SerialStages
 {
     public BusyTime Gateway { get; } = new();
@@ -13,10 +13,17 @@ internal sealed class SerialStages
 
     public BusyTime Peers { get; } = new();
 
+    public BusyTime Commands { get; } = new();
+
+    public BusyTime Watch { get; } = new();
+
+    public BusyTime Link { get; } = new();
+
     public Sample[] Samples(TimeSpan writer) =>
     [
         Of("gateway", Gateway.Total), Of("coordinator", Coordinator.Total), Of("consensus", Consensus.Total),
-        Of("peers", Peers.Total), Of("writer", writer),
+        Of("peers", Peers.Total), Of("commands", Commands.Total), Of("watch", Watch.Total),
+        Of("link", Link.Total), Of("writer", writer),
     ];
 
     private static Sample Of(string stage, TimeSpan busy) => new(busy.TotalSeconds, "stage", stage);

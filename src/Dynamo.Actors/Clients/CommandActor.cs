@@ -20,6 +20,7 @@ internal sealed class CommandActor(NodeWiring wiring) : UntypedActor
 
     protected override void OnReceive(object message)
     {
+        using var step = wiring.Telemetry.Stages.Commands.Begin();
         switch (message)
         {
             case DynamoCommand command:

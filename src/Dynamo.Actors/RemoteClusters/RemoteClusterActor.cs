@@ -77,6 +77,7 @@ internal sealed class RemoteClusterActor : UntypedActor, IWithTimers
 
     protected override void OnReceive(object message)
     {
+        using var step = _wiring.Telemetry.Stages.Link.Begin();
         var now = _wiring.Clock.Now;
         switch (message)
         {

@@ -16,6 +16,12 @@ internal sealed class WatchActor : MachineActor
     private WatchActor(NodeWiring wiring, WatchService service)
         : base(wiring, service) => _service = service;
 
+    protected override void OnReceive(object message)
+    {
+        using var step = Wiring.Telemetry.Stages.Watch.Begin();
+        base.OnReceive(message);
+    }
+
     protected override bool OnInput(object message, Instant now)
     {
         switch (message)
