@@ -29,13 +29,15 @@ internal static class WaitCommand
     private const string StopDetails = """
         It is safe to stop a node, or to replace its disk, when every member that shares data with it is up and has its
         data, and no membership change is in progress. Without NODE, that must hold for every node. The result covers
-        one node: do not stop two on the strength of one check.
+        one node, unless you name several, such as all nodes of a host. Every key must then keep a majority of its
+        replicas without them, and the node at --url must run version 0.8.0 or later.
 
         It is never safe for buckets with one replica, or consistent types with fewer than three. With --allow-downtime
         these are ignored. Their keys are then unavailable while the node is down, and lost if its disk is replaced.
 
         Examples:
           dynamo wait safe-to-stop node2
+          dynamo wait safe-to-stop node1 node4      both at the same time
           dynamo wait safe-to-stop --timeout 0      check once
 
         """;
@@ -64,7 +66,7 @@ internal static class WaitCommand
         };
         var command = new DocumentedCommand(
             "safe-to-stop", "Wait until the cluster can do without a node.", StopDetails + ExitCodes) { allowDowntime };
-        Bind(session, command, "The node to stop. Default: any one node.", (parse, _, name, _) => Task.FromResult(
+        Bind(session, command, "The nodes to stop. Default: any one node.", (parse, _, name, _) => Task.FromResult(
             $"/admin/safe-to-stop?allow_downtime={(parse.GetValue(allowDowntime) ? "true" : "false")}"
             + (name is null ? "" : $"&node={Uri.EscapeDataString(name)}")));
         return command;
@@ -75,7 +77,7 @@ internal static class WaitCommand
         var command = new DocumentedCommand("has-data", "Wait until a node has all its data.", DataDetails + ExitCodes);
 
         // The node is always named, because another member may have to answer for it.
-        Bind(session, command, "The node to check. Default: the node at --url.", static async (_, node, name, cancel) =>
+        Bind(session, command, "Nodes to check. Default: the node at --url.", static async (_, node, name, cancel) =>
         {
             name ??= (await node.Json<ClusterResponse>(NodeClient.ClusterPath, cancel)).Self ?? "";
             return $"/admin/has-data?node={Uri.EscapeDataString(name)}";
@@ -87,7 +89,7 @@ internal static class WaitCommand
         Session session, Command command, string nodeHelp,
         Func<ParseResult, NodeClient, string?, CancellationToken, Task<string>> pathOf)
     {
-        var name = new Argument<string?>("NODE") { Description = nodeHelp, Arity = ArgumentArity.ZeroOrOne };
+        var name = new Argument<string[]>("NODE") { Description = nodeHelp, Arity = ArgumentArity.ZeroOrMore };
         name.Validators.Add(static result =>
         {
             // Otherwise a misspelled option would be taken for a node name.
@@ -108,8 +110,11 @@ internal static class WaitCommand
             if (seconds is < 0 or > MaxTimeoutSeconds)
                 throw new CommandFailure(ExitCode.Usage, $"--timeout must be 0 to {MaxTimeoutSeconds}, not {seconds}.");
             var (safety, terminal) = (new SafetyClient(node, session.Access(parse)), session.Terminal);
+
+            // Releases before 0.8.0 reject a list, whereas they would check only the first of repeated parameters.
+            var names = parse.GetValue(name) is { Length: > 0 } given ? string.Join(',', given) : null;
             var (code, message) = await Wait(
-                async () => await safety.Get(await pathOf(parse, node, parse.GetValue(name), cancel), cancel),
+                async () => await safety.Get(await pathOf(parse, node, names, cancel), cancel),
                 TimeSpan.FromSeconds(seconds), terminal.Error, cancel);
             if (session.WantsJson(parse)) terminal.Json(new { Verified = code == ExitCode.Success, Message = message });
             else (code == ExitCode.Success ? terminal.Text : terminal.Error).WriteLine(message);

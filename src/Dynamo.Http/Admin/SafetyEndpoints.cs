@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Dynamo.Http;
 
-/// <summary>The endpoints that report whether nodes have their data, and whether one of them may be stopped.</summary>
+/// <summary>The endpoints that report whether nodes have their data, and whether they may be stopped.</summary>
 internal static class SafetyEndpoints
 {
     /// <summary>Handles GET /admin/safety, which returns the whole report.</summary>
@@ -36,8 +36,10 @@ internal static class SafetyEndpoints
     /// <summary>Handles GET /admin/has-data: 200, or 503 and the reasons.</summary>
     public static Task HasData(HttpRequestContext ctx) => Check(ctx, (report, named) =>
     {
-        var node = named.IsNone ? ctx.Node.Self : named;
-        return (report.ObstaclesToData(node), $"{node} has its data.");
+        var nodes = named.DefaultIfEmpty(ctx.Node.Self).ToList();
+        return (
+            nodes.SelectMany(report.ObstaclesToData).Distinct(),
+            $"{string.Join(", ", nodes)} {(nodes.Count == 1 ? "has its" : "have their")} data.");
     });
 
     /// <summary>Handles GET /admin/safe-to-stop: 200, or 503 and the reasons.</summary>
@@ -46,13 +48,17 @@ internal static class SafetyEndpoints
         bool? allowDowntime = null;
         if (OperationQuery.ParseFlag(ctx.Target, "allow_downtime", ref allowDowntime) is { } error)
             return HttpResponses.Error(ctx, 400, error);
-        return Check(ctx, (report, node) => (
-            report.ObstaclesToStop(node, allowDowntime == true),
-            $"It is safe to stop {(node.IsNone ? "any one node" : node.Name)}.{Caution(report, node)}"));
+        return Check(ctx, (report, nodes) => (
+            nodes.Length > 1
+                ? JointStop.Obstacles(report, ctx.Node.View(), nodes, allowDowntime == true)
+                : report.ObstaclesToStop(nodes.FirstOrDefault(), allowDowntime == true),
+            $"It is safe to stop {(nodes is [] ? "any one node" : string.Join(", ", nodes))}."
+                + Caution(report.UncheckedFounder, nodes)));
 
-        static string Caution(SafetyReport report, NodeId node) => node.IsNone || node != report.UncheckedFounder ? ""
-            : " It is the only initial member: start it with an empty data directory only if it runs version 0.6.0 or "
-                + "later and its dynamo.node.contacts lists the other members.";
+        static string Caution(NodeId founder, NodeId[] nodes) => !nodes.Contains(founder) ? ""
+            : $" {(nodes.Length == 1 ? "It" : founder.Name)} is the only initial member: start it with an empty data "
+                + "directory only if it runs version 0.6.0 or later and its dynamo.node.contacts lists the other "
+                + "members.";
     }
 
     /// <summary>Returns a warning for each consistent type that would be left without a majority by a plan.</summary>
@@ -83,21 +89,23 @@ internal static class SafetyEndpoints
     }
 
     private static async Task Check(
-        HttpRequestContext ctx, Func<SafetyReport, NodeId, (IEnumerable<SafetyProblem>, string)> evaluate)
+        HttpRequestContext ctx, Func<SafetyReport, NodeId[], (IEnumerable<SafetyProblem>, string)> evaluate)
     {
-        var (name, node) = (ctx.Target.Query("node"), default(NodeId));
-        if (name is not null && !NodeId.TryParse(name, out node))
+        var nodes = ctx.Target.QueryList("node")
+            .Select(static name => NodeId.TryParse(name, out var parsed) ? parsed : default).Distinct().ToArray();
+        if (nodes.Any(static named => named.IsNone))
         {
             await HttpResponses.Text(ctx, 400, "The node query parameter is not a valid node name.").ConfigureAwait(false);
             return;
         }
 
         if (await Survey(ctx).ConfigureAwait(false) is not { } report) return;
-        var (obstacles, confirmation) = evaluate(report, node);
+        var (obstacles, confirmation) = evaluate(report, nodes);
         var reasons = string.Join('\n', obstacles.Select(static problem => $"{problem.Message} {problem.Remedy}"));
 
         // A node that is unsure of the membership cannot tell a misspelled name from a member.
-        var isUnknown = !node.IsNone && !report.Nodes.Contains(node)
+        var node = nodes.Except(report.Nodes).FirstOrDefault();
+        var isUnknown = !node.IsNone
             && !report.Problems.Any(static problem => problem.Kind == SafetyProblemKind.Unverified);
         var response = isUnknown
             ? HttpResponses.Text(ctx, 400, $"{node} is not a member. The members are {string.Join(", ", report.Nodes)}.")

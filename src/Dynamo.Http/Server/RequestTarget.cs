@@ -53,6 +53,10 @@ internal sealed class RequestTarget
         return null;
     }
 
+    /// <summary>Returns the comma-separated items of every occurrence of a query parameter.</summary>
+    public IEnumerable<string> QueryList(string name) =>
+        _query.Where(pair => pair.Name == name).SelectMany(static pair => pair.Value.Split(','));
+
     private static List<(string Name, string Value)> ParseQuery(string query)
     {
         var pairs = new List<(string Name, string Value)>();
