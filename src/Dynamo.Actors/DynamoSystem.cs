@@ -21,11 +21,14 @@ public sealed partial class DynamoSystem
     private readonly NodeWiring _wiring;
     private readonly ConcurrentDictionary<IOutcomeReceiver, ClientRequest> _pending = new();
     private readonly Action<IOutcomeReceiver> _untrack, _release;
+    private readonly InlineCalls? _inline;
 
     private DynamoSystem(ActorSystem system, NodeWiring wiring)
     {
         ActorSystem = system;
         _wiring = wiring;
+        if (RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads)
+            _inline = new InlineCalls(threads, wiring.Requests);
         _untrack = receiver => _pending.TryRemove(receiver, out _);
         _release = receiver =>
         {
@@ -136,10 +139,20 @@ public sealed partial class DynamoSystem
         // A watch has its own limit, because it waits for seconds without using the node.
         var isWatch = request is WatchRequest;
         if (!isWatch && _wiring.Requests.Enter() is { } rejection) return Task.FromResult<Outcome>(rejection);
-        var receiver = new TaskReceiver(isWatch ? _untrack : _release);
+        var onCompleted = isWatch ? _untrack : _release;
+        if (_inline?.TryCreateReceiver(onCompleted) is { } inline)
+        {
+            Begin(request, inline);
+            return inline.Task;
+        }
+
+        var receiver = new TaskReceiver(onCompleted);
         Begin(request, receiver);
         return receiver.Task;
     }
+
+    /// <inheritdoc cref="InlineCalls.Run"/>
+    internal Task RunCall(Func<Task> call, bool isShort) => _inline?.Run(call, isShort) ?? call();
 
     /// <summary>Rejects new requests, and waits until the node can stop without interrupting any.</summary>
     /// <param name="limit">Ends the wait early, without an exception.</param>

@@ -28,6 +28,9 @@ internal interface IInternalNodePort : INodePort
     /// <summary>The fatal fault that has stopped the node's actors, or null.</summary>
     string? Failure => null;
 
+    /// <summary>Begins an API call. If it is short and never blocks, the node may run it on its own threads.</summary>
+    Task RunCall(Func<Task> call, bool isShort) => call();
+
     /// <summary>Returns whether a type that is not active here may exist, because this node is not up to date.</summary>
     bool MayLackType(string name);
 
@@ -51,6 +54,9 @@ internal static class NodePortExtensions
     public static ITableApi? TableApi(this INodePort node) => (node as IInternalNodePort)?.TableApi;
 
     public static bool IsStopping(this INodePort node) => node is IInternalNodePort { IsStopping: true };
+
+    public static Task RunCall(this INodePort node, Func<Task> call, bool isShort) =>
+        node is IInternalNodePort port ? port.RunCall(call, isShort) : call();
 
     public static bool MayLackType(this INodePort node, string name) =>
         node is IInternalNodePort port && port.MayLackType(name);

@@ -48,6 +48,7 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
     public ClusterView? View => _node.View;
     public virtual NodeTelemetry? Telemetry => _node.Telemetry;
     public virtual Task<Outcome> Execute(ClientRequest request) => _node.Execute(request);
+    public Task RunCall(Func<Task> call, bool isShort) => _node.RunCall(call, isShort);
     public Overloaded? Refusal() => _node.Refusal();
     public IAsyncEnumerable<Outcome> List(ListRequest request, CancellationToken cancel) => _node.List(request, cancel);
     public BucketProperties Properties(string bucket) => _node.View.PropertiesOf(bucket);

@@ -13,6 +13,8 @@ internal sealed class RequestLimiter(NodeWiring wiring)
     private int _limit = wiring.Settings.MaxRequestsInFlight;
     private int _inFlight;
 
+    public int InFlight => Volatile.Read(ref _inFlight);
+
     public int Limit
     {
         set => Volatile.Write(ref _limit, value);

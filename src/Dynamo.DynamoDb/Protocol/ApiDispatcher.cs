@@ -13,6 +13,8 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 {
     public const int MaxBodyBytes = 16 << 20;
 
+    private const int MaxShortBodyBytes = 8 << 10;
+
     private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
     private readonly Authenticator _authenticator = new(secrets, options);
     private readonly string _requestIdPrefix = $"{TableRuntime.NextUInt64():X16}";
@@ -26,7 +28,15 @@ internal sealed class ApiDispatcher(DynamoDbService service, HttpOptions options
 
     public HttpContext CreateContext(IFeatureCollection contextFeatures) => new DefaultHttpContext(contextFeatures);
 
-    public Task ProcessRequestAsync(HttpContext context)
+    public Task ProcessRequestAsync(HttpContext context) =>
+        service.Node.RunCall(() => Route(context), IsShort(context.Request));
+
+    private static bool IsShort(HttpRequest request) =>
+        request is { Method: "POST", ContentLength: <= MaxShortBodyBytes }
+        && ApiOperations.Find(request.Headers["X-Amz-Target"].ToString())?.Name
+            is "GetItem" or "PutItem" or "UpdateItem" or "DeleteItem";
+
+    private Task Route(HttpContext context)
     {
         if (_isStopping || service.Node.IsStopping()) context.Response.Headers.Connection = "close";
         if (context.Request.Method == "POST") return Serve(context, grant: null);

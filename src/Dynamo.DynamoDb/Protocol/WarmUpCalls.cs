@@ -49,6 +49,9 @@ internal sealed class WarmUpCalls : IDisposable
         };
         http.Request.Headers["X-Amz-Target"] = $"DynamoDB_20120810.{operation}";
         await _dispatcher.ProcessRequestAsync(http).ConfigureAwait(false);
+
+        // The call may have ended on one of the node's own threads.
+        await TableRuntime.Yield();
         return http.Response.StatusCode == 200;
     }
 }
