@@ -223,7 +223,8 @@ public class LogDamageTests : IDisposable
         {
             for (var at = 0; RedoFrame.ReadPayload(file, salt, at) is { } payload; at += RedoFrame.HeaderBytes + payload.Length)
             {
-                foreach (var (_, row, body) in RedoFrame.Decode(payload, Crashed.Options.DataKey?.CipherOf(salt), at)!)
+                var cipher = Crashed.Options.DataKey?.CipherOf(salt);
+                foreach (var (_, row, body, _, _) in RedoFrame.Decode(payload, cipher, at)!)
                     if (row.Body.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text)) is >= 0 and var within)
                         offsets.Add(at + body + within);
             }

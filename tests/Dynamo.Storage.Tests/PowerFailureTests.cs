@@ -83,10 +83,14 @@ public sealed class PowerFailureTests
         {
             var i = random.Below(Keys);
             var partition = new PartitionId(i % 3);
-            if (removes && index % 4 == 0) return Remove(KeyOf(i), partition);
+            // The typed keys are few and repeat their values, so the log stores back references.
+            var isTyped = i % 5 == 0;
+            var key = isTyped ? TypedKeyOf(i % 30) : KeyOf(i);
+            if (removes && index % 4 == 0) return Remove(key, partition);
             var number = random.Below(1_000_000);
-            var stored = random.Chance(0.5) ? Numbered(number) : Stored(1, $"{number}".PadLeft(random.Below(900), '.'));
-            return new StoreChange.PutRecord(partition, KeyOf(i), stored) { IsBulk = isBulk };
+            var stored = isTyped ? Stored((ulong)number + 1, $"{number % 2}".PadLeft(600, '.'))
+                : random.Chance(0.5) ? Numbered(number) : Stored(1, $"{number}".PadLeft(random.Below(900), '.'));
+            return new StoreChange.PutRecord(partition, key, stored) { IsBulk = isBulk };
         })];
     }
 

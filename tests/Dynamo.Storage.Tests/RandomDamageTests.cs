@@ -84,7 +84,7 @@ public sealed class RandomDamageTests
 
         using (engine)
         {
-            var reads = Enumerable.Range(0, Keys).Select(i => Read(engine, KeyOf(i))).ToList();
+            var reads = Enumerable.Range(0, Keys).Select(i => Read(engine, TypedKeyOf(i))).ToList();
             var served = Enumerable.Range(0, Keys).Where(i => reads[i].Status is StoreReadStatus.Found or StoreReadStatus.Missing).ToList();
             var stale = served.FindAll(i => !Equals(reads[i].Stored, history.States[Writes][i]));
             var wrong = stale.FindAll(i => !history.States.Skip(safeWrites).Any(state => Equals(state[i], reads[i].Stored)));
@@ -104,7 +104,7 @@ public sealed class RandomDamageTests
         using var engine = Open(folder);
         for (var i = 0; i < Keys; i++)
         {
-            var found = engine.Read(P0, KeyOf(i)).Stored;
+            var found = engine.Read(P0, TypedKeyOf(i)).Stored;
             Assert.True(
                 history.States.Skip(history.LastDirectWrite[i]).Any(state => Equals(state[i], found)),
                 $"The salvage gave key {i} a value from before its last direct write.");
@@ -165,12 +165,15 @@ public sealed class RandomDamageTests
             {
                 var length = isDirect && changes.Count == 0 ? 5000 : random.Below(700);
                 state[i] = isDirect && length < 200 ? null : Stored((ulong)number, $"{number}".PadLeft(length, '.'));
-                changes.Add(state[i] is { } stored ? Put(KeyOf(i), stored) : Remove(KeyOf(i)));
+                // A promise repeats the value, so the log stores a back reference.
+                if (!isDirect && length % 2 == 0 && States[^1][i] is { } previous)
+                    state[i] = previous with { Generation = (ulong)number };
+                changes.Add(state[i] is { } stored ? Put(TypedKeyOf(i), stored) : Remove(TypedKeyOf(i)));
                 if (isDirect) LastDirectWrite[i] = number;
             }
 
             // A removal takes its batch off the redo log, even if there is no such row.
-            if (isDirect) changes.Add(Remove(KeyOf(Keys)));
+            if (isDirect) changes.Add(Remove(TypedKeyOf(Keys)));
             engine.Store([.. changes]);
             States.Add(state);
         }

@@ -20,7 +20,7 @@ public sealed class RedoLogTests : IDisposable
         using (var engine = SqliteEngine.Open(Options))
         {
             for (var i = 0; i < 30; i++) engine.Store(Put(KeyOf(i % 10), Stored((ulong)i + 1, $"{i}")));
-            Assert.Equal((5, 0), FormatAndRows());
+            Assert.Equal((11, 0), FormatAndRows());
             Assert.Equal(new StoreCounts(10, 0, 1), engine.Counts());
             Assert.Equal("23", TextOf(engine.Read(P0, KeyOf(3))));
         }
@@ -361,7 +361,7 @@ public sealed class RedoLogTests : IDisposable
         using var backup = new TempFolder();
         CopyDatabase(_folder, backup.Database);
         engine.Store(Put(KeyOf(9999), Stored(1)));
-        Assert.Equal((5, 1500), FormatAndRows());
+        Assert.Equal((11, 1500), FormatAndRows());
         using var copy = SqliteEngine.Open(backup.Options);
         Assert.Equal(1500, copy.Scan(P0, null, 9999).Count);
     }

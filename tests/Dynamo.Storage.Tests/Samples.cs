@@ -14,6 +14,9 @@ internal static class Samples
 
     public static Key KeyOf(int i, string bucket = "b") => Key.Of(bucket, $"k{i:d4}");
 
+    /// <summary>Returns a key whose logged records may have back references.</summary>
+    public static Key TypedKeyOf(int i) => Key.Of("type", "b", $"k{i:d4}");
+
     /// <summary>A record with one value, or one tombstone when the text is null.</summary>
     public static StoredRecord Stored(ulong counter, string? text = "v", ulong floor = 0)
     {

@@ -239,6 +239,8 @@ internal sealed class DamagedStore : IDisposable
 
         Losses.AddRange(recovery.Gaps.Select(static gap =>
             $"{gap.File} has lost at least {gap.To - gap.From} bytes of writes, from byte {gap.From}."));
+        if (recovery.BrokenReferences > 0)
+            Losses.Add($"{recovery.BrokenReferences} later records of the redo log refer to values that are lost.");
         if (superseded.Unmatched.Count > 0) LeaveOutBefore(superseded.Unmatched.Max());
     }
 

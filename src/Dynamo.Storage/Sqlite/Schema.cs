@@ -34,8 +34,8 @@ internal static class Schema
     /// <summary>The format version of a database that holds all data: a backup, or a store that was closed.</summary>
     public const int Version = 3;
 
-    /// <summary>The format version while the redo log holds writes, which a release without it would lose.</summary>
-    public const int VersionWithRedoLog = 5;
+    /// <summary>The format version while the redo log holds writes, which earlier releases cannot replay.</summary>
+    public const int VersionWithRedoLog = 11;
 
     /// <summary>The format in which version 0.4.0 leaves a redo log. It is read, but not written.</summary>
     public const int FirstVersionWithRedoLog = 4;
@@ -45,7 +45,7 @@ internal static class Schema
     public const int TransactionalVersion = 7;
 
     /// <summary>The <see cref="TransactionalVersion"/> while the redo log holds writes.</summary>
-    public const int TransactionalVersionWithRedoLog = 8;
+    public const int TransactionalVersionWithRedoLog = 12;
 
     /// <summary>
     /// The format that replaces the earlier ones for good once a row has been captured for a change log.
@@ -53,7 +53,7 @@ internal static class Schema
     public const int CapturedVersion = 9;
 
     /// <summary>The <see cref="CapturedVersion"/> while the redo log holds writes. Higher ones are rejected.</summary>
-    public const int CapturedVersionWithRedoLog = 10;
+    public const int CapturedVersionWithRedoLog = 13;
 
     /// <summary>"DYNO": distinguishes a Dynamo store from other SQLite databases.</summary>
     private const int ApplicationId = 0x44594E4F;
@@ -109,15 +109,13 @@ internal static class Schema
         "CREATE TABLE IF NOT EXISTS size (p INTEGER PRIMARY KEY, records INTEGER NOT NULL, bytes INTEGER NOT NULL)";
 
     /// <summary>Returns whether a database of a format version lacks writes that are in a redo log.</summary>
-    public static bool HasRedoLog(long version) =>
-        version is FirstVersionWithRedoLog or VersionWithRedoLog or TransactionalVersionWithRedoLog
-            or CapturedVersionWithRedoLog;
+    public static bool HasRedoLog(long version) => WithoutRedoLog(version) != version;
 
     /// <summary>Records in the open transaction whether the redo log holds writes.</summary>
     public static void SetHasRedoLog(Connection connection, bool hasRedoLog)
     {
         var current = connection.Number("PRAGMA user_version");
-        var version = VersionFor(current, hasRedoLog);
+        var version = VersionFor(WithoutRedoLog(current), hasRedoLog);
         if (version != current) connection.Execute($"PRAGMA user_version = {version}");
     }
 
@@ -131,8 +129,18 @@ internal static class Schema
     public static void Raise(Connection connection, int version)
     {
         var current = connection.Number("PRAGMA user_version");
-        if (current < version) connection.Execute($"PRAGMA user_version = {VersionFor(version, HasRedoLog(current))}");
+        if (WithoutRedoLog(current) < version)
+            connection.Execute($"PRAGMA user_version = {VersionFor(version, HasRedoLog(current))}");
     }
+
+    // Releases 0.5.0 to 0.7.0 leave formats 5, 8 and 10, whose logs have no back references.
+    private static long WithoutRedoLog(long format) => format switch
+    {
+        FirstVersionWithRedoLog or 5 or VersionWithRedoLog => Version,
+        8 or TransactionalVersionWithRedoLog => TransactionalVersion,
+        10 or CapturedVersionWithRedoLog => CapturedVersion,
+        _ => format,
+    };
 
     private static int VersionFor(long format, bool hasRedoLog) => format switch
     {

@@ -7,11 +7,15 @@ namespace Dynamo.Storage;
 /// <remarks>
 /// <code>
 ///   frame    salt (8) | payload length (4) | checksum (4) | payload
-///   payload  for each record: partition | bucket | key | kind (1) | generation (8) | floor (8) | body
+///   payload  for each record: partition | bucket | key | kind (1) | generation (8) | floor (8) | reference | body
 /// </code>
 /// Fixed-size integers are little-endian; the other fields use the encodings of <see cref="WireWriter"/>. The salt is
 /// random for each segment, so neither a frame of an earlier segment nor a stored value passes for a frame. The
 /// checksum is a CRC-32C of the frame's offset and payload.
+/// <para>
+/// The reference is present if the kind has its high bit set. It is a <see cref="BackReference"/> and the checksum of
+/// the complete body.
+/// </para>
 /// <para>
 /// In an encrypted store, each body is a message of its own (<see cref="RedoCipher"/>), so that a read decrypts only
 /// that. One more message lists the records as above, with each body's length in place of the body:
@@ -22,7 +26,7 @@ internal sealed class RedoFrame
 {
     public const int HeaderBytes = 16;
 
-    private const int LengthAt = 8, ChecksumAt = 12;
+    private const int LengthAt = 8, ChecksumAt = 12, ReferenceFlag = 0x80;
 
     private readonly WireWriter _payload = new(4096);
     private readonly List<byte[]> _bodiesToSeal = [];
@@ -40,24 +44,31 @@ internal sealed class RedoFrame
     }
 
     /// <summary>Adds a record, and returns the offset of its body within the frame.</summary>
-    public int Add(RecordRow id, PackedRow row)
+    public int Add(RecordRow id, PackedRow row, BackReference reference = default)
     {
         _payload.Count(id.Partition.Index);
         _payload.Bytes(id.Key.BucketUtf8);
         _payload.Bytes(id.Key.Name);
-        _payload.Byte((byte)row.Kind);
+        _payload.Byte((byte)((int)row.Kind | (reference.IsNone ? 0 : ReferenceFlag)));
         _payload.Fixed64(row.Generation);
         _payload.Fixed64(row.Floor);
+        if (!reference.IsNone)
+        {
+            reference.Write(_payload);
+            _payload.Number(LoggedRow.ChecksumOf(row.Body));
+        }
+
+        var body = reference.Omit(row.Body);
         if (_cipher is null)
         {
-            _payload.Bytes(row.Body);
-            return HeaderBytes + _payload.Length - row.Body.Length;
+            _payload.Bytes(body);
+            return HeaderBytes + _payload.Length - body.Length;
         }
 
         var offset = HeaderBytes + _sealedBodyBytes;
-        _payload.Count(row.Body.Length);
-        _bodiesToSeal.Add(row.Body);
-        _sealedBodyBytes += row.Body.Length + AesMessage.Overhead;
+        _payload.Count(body.Length);
+        _bodiesToSeal.Add(body);
+        _sealedBodyBytes += body.Length + AesMessage.Overhead;
         return offset;
     }
 
@@ -92,21 +103,22 @@ internal sealed class RedoFrame
             : null;
     }
 
-    /// <summary>Returns the records of a payload with their offsets within the frame, or null if it is invalid.</summary>
+    /// <summary>Returns the records of a payload, or null if it is invalid.</summary>
     /// <param name="payload">The payload.</param>
     /// <param name="cipher">The segment's cipher; null for plaintext.</param>
     /// <param name="offset">The offset of the frame.</param>
-    public static List<(RecordRow Id, PackedRow Row, int BodyOffset)>? Decode(byte[] payload, RedoCipher? cipher, int offset)
+    public static List<FrameRecord>? Decode(byte[] payload, RedoCipher? cipher, int offset)
     {
         if ((cipher is null ? payload : OpenList(cipher, payload, offset + HeaderBytes)) is not { } list) return null;
-        var records = new List<(RecordRow, PackedRow, int)>();
+        var records = new List<FrameRecord>();
         var from = new WireReader(list);
         var sealedEnd = 0;
         while (from.Remaining > 0)
         {
             var partition = new PartitionId(from.Count(int.MaxValue));
             if (!Key.TryRead(from.Bytes(payload.Length), from.Bytes(payload.Length), out var key)) return null;
-            var (kind, generation, floor) = ((RowKind)from.Byte(), from.Fixed64(), from.Fixed64());
+            var (kind, generation, floor) = (from.Byte(), from.Fixed64(), from.Fixed64());
+            var (reference, sum) = kind < ReferenceFlag ? default : (BackReference.Read(ref from), from.Number());
             byte[]? body;
             int at;
             if (cipher is null)
@@ -122,7 +134,8 @@ internal sealed class RedoFrame
             }
 
             if (from.Failed || body is null) return null;
-            records.Add((new RecordRow(partition, key), new PackedRow(body, generation, floor, kind), HeaderBytes + at));
+            var row = new PackedRow(body, generation, floor, (RowKind)(kind & ~ReferenceFlag));
+            records.Add(new FrameRecord(new RecordRow(partition, key), row, HeaderBytes + at, reference, sum));
         }
 
         return records;
@@ -176,4 +189,21 @@ internal sealed class RedoFrame
         sum.Add(payload);
         return (uint)sum.Value;
     }
+}
+
+/// <summary>A record as a frame stores it.</summary>
+/// <param name="Id">The row's key.</param>
+/// <param name="Row">The row, whose body lacks the part that the reference stands for.</param>
+/// <param name="BodyOffset">The offset of that body within the frame.</param>
+/// <param name="Reference">The reference, or none.</param>
+/// <param name="Sum">The checksum of the complete body, if there is a reference.</param>
+internal readonly record struct FrameRecord(
+    RecordRow Id, PackedRow Row, int BodyOffset, BackReference Reference, ulong Sum)
+{
+    /// <summary>Returns the complete row, or null if the bytes that it refers to are damaged.</summary>
+    /// <exception cref="SqliteFailure">The file cannot be read.</exception>
+    public PackedRow? Restore(RedoSegment segment) => Reference.IsNone ? Row
+        : Reference.Restore(Row.Body, segment) is { } body && LoggedRow.ChecksumOf(body) == Sum
+            ? Row with { Body = body }
+            : null;
 }

@@ -26,6 +26,12 @@ internal sealed class RedoLog : IDisposable
     // Commits wait for a flush step, so it is also limited in bytes, and in the other segment's rows that it passes.
     private const int MaxStepBytes = 1 << 20, MaxSkippedRows = 2048;
 
+    // A recovery reads the bytes that references stand for, so a share of them counts towards the segment's size.
+    private const int OmittedBytesDivisor = 4;
+
+    // In a cold store, only the end of the log is likely to be in the page cache.
+    private const int MaxColdReferenceDistance = 4 << 20;
+
     private static readonly TimeSpan MaxColdStep = TimeSpan.FromMilliseconds(25);
 
     private readonly string _path;
@@ -40,7 +46,7 @@ internal sealed class RedoLog : IDisposable
     private readonly WireWriter _scratch = new(4096);
     private readonly CountChanges _counts = new();
     private readonly List<(RecordRow Id, PackedRow? Row)> _cached = [];
-    private readonly List<(RecordRow Id, PackedRow Row, int Offset, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
+    private readonly List<(RecordRow Id, LoggedRow Row, byte[] Body, IReadOnlyList<IndexedTerm> Terms)> _appended = [];
     private RedoSegment[] _segments = [];
 
     // The last row that the flush of the oldest segment has passed.
@@ -76,8 +82,7 @@ internal sealed class RedoLog : IDisposable
     public long LiveBytes => _segments.Sum(static segment => segment.LiveBytes);
 
     /// <summary>The used share of the newest segment, from 0 to 1, or 0 if the only segment is sealed.</summary>
-    public double Fill => Active is { } active
-        ? Math.Max(active.Length, (double)(active.LiveRows + active.LiveTerms) * MinBytesPerEntry) / CapacityOf(active)
+    public double Fill => Active is { } active ? UsedBytesOf(active) / CapacityOf(active)
         : _segments.Length == RedoFile.Count ? 1 : 0;
 
     /// <summary>Whether the log is enabled, and has space for a batch.</summary>
@@ -113,6 +118,9 @@ internal sealed class RedoLog : IDisposable
                 $"its redo log {gap.File} is corrupt at byte {gap.From}, and has lost acknowledged writes");
         }
 
+        if (recovery.BrokenReferences > 0)
+            throw new SqliteFailure(raw.SQLITE_CORRUPT, "records of its redo log refer to corrupt values");
+
         _flushCursor = manifest.Flushed;
         // The replay has sealed the segments.
         _isManifestStale = true;
@@ -130,7 +138,7 @@ internal sealed class RedoLog : IDisposable
     public bool TryAppend(WriterConnection connection, List<StoreChange> changes)
     {
         if ((Active ?? TryStartSegment(connection)) is not { } segment) return false;
-        Encode(connection, changes, segment.Cipher);
+        Encode(connection, changes, segment);
         var frame = _frame.Encode(segment.Salt, segment.Length);
         try
         {
@@ -146,8 +154,12 @@ internal sealed class RedoLog : IDisposable
         }
 
         // The frame is durable, so reads may see its records, and the manifest and the watermark may count its bytes.
-        foreach (var (id, row, offset, terms) in _appended)
-            _memtable.Put(id, LoggedRow.Of(segment, segment.Length + offset, row), terms, row.Body);
+        foreach (var (id, row, body, terms) in _appended)
+        {
+            _memtable.Put(id, row, terms, body);
+            segment.OmittedBytes += row.Reference.Length;
+        }
+
         segment.Length += frame.Length;
         _cache.Commit(_cached);
         _totals.Add(_counts);
@@ -270,6 +282,10 @@ internal sealed class RedoLog : IDisposable
 
     private RowSize? SizeInMemory(RecordRow id) => _memtable.Find(id)?.Size ?? _cache.Peek(id)?.Size;
 
+    private static long UsedBytesOf(RedoSegment segment) => Math.Max(
+        segment.Length + (segment.OmittedBytes / OmittedBytesDivisor),
+        (long)(segment.LiveRows + segment.LiveTerms) * MinBytesPerEntry);
+
     // Replicas receive the same writes, so the salt varies the capacity to keep them from flushing at the same time.
     private double CapacityOf(RedoSegment segment) =>
         (double)_options.RedoLogBytes / RedoFile.Count * (1 - (segment.Salt % 256 / 2048.0));
@@ -349,9 +365,9 @@ internal sealed class RedoLog : IDisposable
     }
 
     // Builds the frame, and looks up the rows that it replaces, which the counts depend on.
-    private void Encode(WriterConnection connection, List<StoreChange> changes, RedoCipher? cipher)
+    private void Encode(WriterConnection connection, List<StoreChange> changes, RedoSegment segment)
     {
-        _frame.Clear(cipher);
+        _frame.Clear(segment.Cipher);
         _counts.Clear();
         _cached.Clear();
         _appended.Clear();
@@ -363,14 +379,25 @@ internal sealed class RedoLog : IDisposable
         {
             var id = new RecordRow(put.Partition, put.Key);
             var row = PackedRow.Of(put.Stored, out var terms, _scratch);
-            if (sizes is null || !sizes.TryGetValue(id, out var size)) size = SizeInMemory(id) ?? connection.SizeOf(id);
+            var previous = _memtable.Find(id);
+            if (sizes is null || !sizes.TryGetValue(id, out var size))
+                size = previous?.Size ?? _cache.Peek(id)?.Size ?? connection.SizeOf(id);
             _counts.Replace(id, size, row.Size);
-            _appended.Add((id, row, _frame.Add(id, row), terms));
+            var reference = FindReference(id.Key, row, previous, segment);
+            var offset = segment.Length + _frame.Add(id, row, reference);
+            _appended.Add((id, LoggedRow.Of(segment, offset, row, reference), row.Body, terms));
             _cached.Add((id, !put.SkipsCache && row.Body.Length <= _cache.MaxBodyBytes ? row : null));
         }
 
         connection.Commit();
     }
+
+    // A reference stays within its segment, because the other one's file is reused first. Only consistent keys repeat
+    // their values, and they all have a bucket type.
+    private BackReference FindReference(Key key, PackedRow row, LoggedRow? previous, RedoSegment segment) =>
+        previous is { } logged && logged.Segment == segment && TypedBucket.IsTyped(key.Bucket)
+            ? BackReference.Find(row.Body, logged, IsCold ? segment.Length - MaxColdReferenceDistance : 0)
+            : default;
 
     // Commits the open transaction with a new manifest, and adopts that manifest once it is durable.
     private void CommitManifest(WriterConnection connection, RedoSegment[] segments, RecordRow? flushCursor)

@@ -24,6 +24,9 @@ internal sealed class RedoRecovery(
     /// <summary>The number of records in them.</summary>
     public long Records { get; private set; }
 
+    /// <summary>The number of those records that are lost, because they refer to damaged bytes.</summary>
+    public long BrokenReferences { get; private set; }
+
     /// <summary>The size of an incomplete frame beyond the synced length, as far as its header tells.</summary>
     public long TornBytes { get; private set; }
 
@@ -52,7 +55,7 @@ internal sealed class RedoRecovery(
             if (RedoFrame.ReadPayload(file, extent.Salt, end) is { } payload
                 && RedoFrame.Decode(payload, segment.Cipher, end) is { } records)
             {
-                foreach (var (id, row, bodyOffset) in records) Replay(id, row, LoggedRow.Of(segment, end + bodyOffset, row));
+                foreach (var record in records) Replay(record, segment, end);
                 Frames++;
                 end += RedoFrame.HeaderBytes + payload.Length;
                 continue;
@@ -72,9 +75,16 @@ internal sealed class RedoRecovery(
         return segment;
     }
 
-    private void Replay(RecordRow id, PackedRow row, LoggedRow logged)
+    private void Replay(FrameRecord record, RedoSegment segment, int frameOffset)
     {
         Records++;
+        if (record.Restore(segment) is not { } row)
+        {
+            BrokenReferences++;
+            return;
+        }
+
+        var (id, logged) = (record.Id, LoggedRow.Of(segment, frameOffset + record.BodyOffset, row, record.Reference));
         if (superseded.Covers(id, logged.Position)) memtable.Remove(id);
         else if (!IsFlushed(id, logged.Segment)) memtable.Put(id, logged, row.Terms(), row.Body);
     }

@@ -23,6 +23,9 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
     /// <summary>The length of the durable frames in bytes.</summary>
     public int Length { get; set; }
 
+    /// <summary>The bytes that the references in those frames stand for. Not restored by a recovery.</summary>
+    public long OmittedBytes { get; set; }
+
     /// <summary>Whether the segment receives no more frames.</summary>
     public bool IsSealed { get; set; }
 
@@ -53,6 +56,15 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
     public static long BytesOf(Key key, long bodyBytes, int terms) =>
         bodyBytes + ((1L + terms) * (key.BucketUtf8.Length + key.Name.Length + RowOverheadBytes));
 
+    /// <summary>Reads the stored form of a body; null if it is cut off or fails to decrypt. Thread-safe.</summary>
+    /// <exception cref="SqliteFailure">The file cannot be read.</exception>
+    public byte[]? Read(int offset, int bytes)
+    {
+        var stored = GC.AllocateUninitializedArray<byte>(bytes + (Cipher is null ? 0 : AesMessage.Overhead));
+        if (file.Read(stored, offset) != stored.Length) return null;
+        return Cipher is null ? stored : Cipher.Open(stored, offset);
+    }
+
     /// <summary>Counts a <see cref="Memtable"/> entry that now refers to the segment.</summary>
     public void AddLive(Key key, int bodyBytes, int terms)
     {
@@ -73,32 +85,31 @@ internal sealed class RedoSegment(int number, RedoFile file, ulong salt, DataKey
 
 /// <summary>The location and summary of a record in the redo log. The body itself stays in the file.</summary>
 internal readonly record struct LoggedRow(
-    RedoSegment Segment, int Offset, int BodyBytes, uint Sum, ulong Generation, ulong Floor, RowKind Kind)
+    RedoSegment Segment, int Offset, int BodyBytes, uint Sum, ulong Generation, ulong Floor, RowKind Kind,
+    BackReference Reference = default)
 {
     public long Position => RedoSegment.PositionOf(Segment.Number, Offset);
 
     public RowSize Size => new(Kind == RowKind.Deleted, BodyBytes);
 
+    /// <summary>The length of the body without the part that <see cref="Reference"/> stands for.</summary>
+    public int StoredBytes => BodyBytes - Reference.Length;
+
     /// <summary>Describes a row whose body is at an offset of a segment.</summary>
-    public static LoggedRow Of(RedoSegment segment, int offset, PackedRow row) =>
-        new(segment, offset, row.Body.Length, ChecksumOf(row.Body), row.Generation, row.Floor, row.Kind);
+    public static LoggedRow Of(RedoSegment segment, int offset, PackedRow row, BackReference reference) =>
+        new(segment, offset, row.Body.Length, ChecksumOf(row.Body), row.Generation, row.Floor, row.Kind, reference);
 
     /// <summary>Reads the record's bytes; null if they are corrupt.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
-    public byte[]? ReadBody()
-    {
-        var cipher = Segment.Cipher;
-        var stored = GC.AllocateUninitializedArray<byte>(BodyBytes + (cipher is null ? 0 : AesMessage.Overhead));
-        if (Segment.File.Read(stored, Offset) != stored.Length) return null;
-        return (cipher is null ? stored : cipher.Open(stored, Offset)) is { } body && ChecksumOf(body) == Sum ? body : null;
-    }
+    public byte[]? ReadBody() => Segment.Read(Offset, StoredBytes) is { } stored
+        && Reference.Restore(stored, Segment) is { } body && ChecksumOf(body) == Sum ? body : null;
 
     /// <summary>Reads the record; null if it is corrupt.</summary>
     /// <exception cref="SqliteFailure">The file cannot be read.</exception>
     public StoredRecord? Read() =>
         ReadBody() is { } body ? new StoredRecord(RecordCodec.OfBytes(body), Generation, Floor) : null;
 
-    private static uint ChecksumOf(ReadOnlySpan<byte> body)
+    public static uint ChecksumOf(ReadOnlySpan<byte> body)
     {
         var sum = new Checksum();
         sum.Add(body);

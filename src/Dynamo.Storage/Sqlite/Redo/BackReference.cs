@@ -1,0 +1,96 @@
+using Dynamo.Core;
+
+namespace Dynamo.Storage;
+
+/// <summary>A part of a logged body that is omitted, because an earlier record of its segment ends with it.</summary>
+/// <remarks>
+/// A record ends with its value. A promise, a lock and the clearing of a change repeat that value, and a captured write
+/// repeats it as its old image. The source is the stored form of a body, whose own reference is not followed, so
+/// references form no chains. The default value omits nothing.
+/// </remarks>
+/// <param name="SourceOffset">The offset of the source in the segment.</param>
+/// <param name="SourceBytes">The length of the source, without the overhead of encryption.</param>
+/// <param name="At">The position of the omitted bytes in the body.</param>
+/// <param name="Length">The number of omitted bytes.</param>
+internal readonly record struct BackReference(int SourceOffset, int SourceBytes, int At, int Length)
+{
+    // A reference costs a second read, so it must save this many bytes, and a quarter of both records.
+    private const int MinLength = 256, MaxRatio = 4;
+
+    private const int ProbeBytes = 32;
+
+    public bool IsNone => Length == 0;
+
+    /// <summary>Returns a reference from a body to the value of the row that it replaces, or none.</summary>
+    /// <param name="body">The new body.</param>
+    /// <param name="previous">The row's latest record, which must be in the segment that receives the body.</param>
+    /// <param name="minOffset">The lowest offset that may be read.</param>
+    public static BackReference Find(ReadOnlySpan<byte> body, LoggedRow previous, int minOffset)
+    {
+        var earlier = previous.Reference;
+        var (offset, bytes) = earlier.At + earlier.Length == previous.BodyBytes
+            ? (earlier.SourceOffset, earlier.SourceBytes)
+            : (previous.Offset, previous.StoredBytes);
+        var minLength = Math.Max(MinLength, Math.Max(body.Length, bytes) / MaxRatio);
+        if (offset < minOffset || Math.Min(body.Length, bytes) < minLength) return default;
+
+        // The row cache would not do: the write that repairs a corrupt record must not refer to the corrupt bytes.
+        if (TryRead(previous.Segment, offset, bytes) is not { } source) return default;
+
+        // An old image comes first and the value last, and both may end alike.
+        var probe = source.AsSpan(^ProbeBytes);
+        if (body.IndexOf(probe) is not (>= 0 and var first)) return default;
+        var (end, lastEnd) = (first + ProbeBytes, body.LastIndexOf(probe) + ProbeBytes);
+        var length = CommonSuffixLength(body[..end], source);
+        if (lastEnd != end && CommonSuffixLength(body[..lastEnd], source) is var other && other > length)
+            (end, length) = (lastEnd, other);
+        return length < minLength ? default : new BackReference(offset, bytes, end - length, length);
+    }
+
+    public static BackReference Read(ref WireReader from) => new(
+        from.Count(int.MaxValue), from.Count(RecordCodec.MaxBodyBytes), from.Count(RecordCodec.MaxBodyBytes),
+        from.Count(RecordCodec.MaxBodyBytes));
+
+    public void Write(WireWriter to)
+    {
+        to.Count(SourceOffset);
+        to.Count(SourceBytes);
+        to.Count(At);
+        to.Count(Length);
+    }
+
+    /// <summary>Returns the stored form of a body.</summary>
+    public byte[] Omit(byte[] body) => IsNone ? body : [.. body.AsSpan(0, At), .. body.AsSpan(At + Length)];
+
+    /// <summary>Reverses <see cref="Omit"/>, or returns null. The caller must verify the body's checksum.</summary>
+    /// <exception cref="SqliteFailure">The file cannot be read.</exception>
+    public byte[]? Restore(byte[] stored, RedoSegment segment)
+    {
+        if (IsNone) return stored;
+        if (At > stored.Length || Length > SourceBytes || segment.Read(SourceOffset, SourceBytes) is not { } source)
+            return null;
+        return [.. stored.AsSpan(0, At), .. source.AsSpan(^Length), .. stored.AsSpan(At)];
+    }
+
+    // An unreadable sector must not fail the write that replaces its record.
+    private static byte[]? TryRead(RedoSegment segment, int offset, int bytes)
+    {
+        try
+        {
+            return segment.Read(offset, bytes);
+        }
+        catch (SqliteFailure)
+        {
+            return null;
+        }
+    }
+
+    private static int CommonSuffixLength(ReadOnlySpan<byte> x, ReadOnlySpan<byte> y)
+    {
+        const int block = 64;
+        var (length, limit) = (0, Math.Min(x.Length, y.Length));
+        while (length + block <= limit && x[..^length].EndsWith(y[^(length + block)..^length])) length += block;
+        while (length < limit && x[^(length + 1)] == y[^(length + 1)]) length++;
+        return length;
+    }
+}
