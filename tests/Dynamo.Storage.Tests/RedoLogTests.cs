@@ -161,23 +161,25 @@ public sealed class RedoLogTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, "r0 r1 r2 r3 m0 m1 m2 m3 barrier", 0)]
-    [InlineData(false, "r0 m0 r1 m1 r2 m2 r3 m3 barrier", 4)]
-    public void A_cold_store_logs_rows_ahead_of_deferrable_writes(bool isCold, string order, int rowsInDatabase)
+    [InlineData(true, 2, "r0 r1 m0 m1 barrier", 0)]
+    [InlineData(false, 4, "r0 r1 r2 r3 m0 m1 m2 m3 barrier", 0)]
+    [InlineData(false, 3, "r0 m0 r1 m1 r2 m2 barrier", 3)]
+    public void Enough_rows_are_logged_ahead_of_deferrable_writes(
+        bool isCold, int rows, string order, int rowsInDatabase)
     {
         using var engine = OpenPaused(out var resume, static () => { });
         engine.ReadLatency.Override = isCold;
-        var completed = EnqueueRowsAndMarks(engine);
+        var completed = EnqueueRowsAndMarks(engine, rows);
         resume();
 
-        BlockUntil(() => completed.Count == 9, WaitTimeout);
+        BlockUntil(() => completed.Count == (2 * rows) + 1, WaitTimeout);
         Assert.Equal(order, string.Join(' ', completed.Select(static write => write.Name)));
         Assert.All(completed, static write => Assert.True(write.Ok));
         Assert.Equal(rowsInDatabase, FormatAndRows().Rows);
         using var crashed = _folder.AfterCrashOf(engine);
         using var after = SqliteEngine.Open(crashed.Options);
-        Assert.Equal(4, after.Counts().Records);
-        Assert.Equal(3, after.Cell("mark")!.Value.Span[0]);
+        Assert.Equal(rows, after.Counts().Records);
+        Assert.Equal(rows - 1, after.Cell("mark")!.Value.Span[0]);
     }
 
     [Theory]
@@ -420,10 +422,10 @@ public sealed class RedoLogTests : IDisposable
         file.WriteByte((byte)'?');
     }
 
-    private static ConcurrentQueue<(string Name, bool Ok)> EnqueueRowsAndMarks(SqliteEngine engine)
+    private static ConcurrentQueue<(string Name, bool Ok)> EnqueueRowsAndMarks(SqliteEngine engine, int rows = 4)
     {
         ConcurrentQueue<(string, bool)> completed = [];
-        for (var i = 0; i < 4; i++)
+        for (var i = 0; i < rows; i++)
         {
             Enqueue($"r{i}", [Put(KeyOf(i), Stored(1))]);
             Enqueue($"m{i}", new DeferrableWrite(new StoreChange.PutCell("mark", new[] { (byte)i })));

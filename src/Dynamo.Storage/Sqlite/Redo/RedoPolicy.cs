@@ -15,6 +15,8 @@ internal static class RedoPolicy
     /// <summary>The size of the largest logged value.</summary>
     public const int MaxBodyBytes = 1 << 20;
 
+    private const int RowsPerDeferral = 4;
+
     /// <summary>Returns the number of rows that take as long to write through as one more sync.</summary>
     public static int RowsPerSync(bool isCold) => isCold ? 1 : 64;
 
@@ -53,11 +55,12 @@ internal static class RedoPolicy
     }
 
     /// <summary>Returns whether a batch's deferrable writes should wait, so that the others can be logged.</summary>
+    /// <remarks>There are only a few such writes a second, so the extra sync pays for far fewer rows.</remarks>
     public static bool ShouldDefer(List<QueuedWrite> batch, int rowsPerSync)
     {
         if (!batch.Exists(static write => write.IsDeferrable)) return false;
         var others = batch.Where(static write => !write.IsDeferrable).SelectMany(static w => w.Changes).ToList();
-        return others.Count >= rowsPerSync && ShouldLog(others);
+        return others.Count >= Math.Min(rowsPerSync, RowsPerDeferral) && ShouldLog(others);
     }
 
     // A CRDT is read as a range of rows, which takes twice as long from the log as from the B-tree, where they are
