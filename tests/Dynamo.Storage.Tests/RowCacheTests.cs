@@ -124,7 +124,8 @@ public sealed class RowCacheTests
                 var expected = model[where];
                 Assert.Equal((expected.Generation, expected.Floor, expected.Kind), (read.Generation, read.Floor, read.Kind));
                 Assert.Equal((expected.Kind, expected.Body.Length), (peeked!.Value.Kind, peeked.Value.BodyBytes));
-                Assert.Equal(expected.Kind == RowKind.Indexed ? expected.Body : null, peeked.Value.Indexed);
+                var hasBody = expected is { Kind: RowKind.Indexed, Body.Length: <= LargeBodies.MaxInlineBytes };
+                Assert.Equal(hasBody ? expected.Body : null, peeked.Value.Indexed);
                 Assert.Equal(expected.Body, read.Body);
             }
             else if (act < 55)

@@ -62,7 +62,9 @@ internal sealed class RowSlab(int capacity)
     {
         ref readonly var header = ref HeaderAt(offset);
         var kind = (RowKind)header.Kind;
-        return new RowSummary(kind, header.BodyBytes, kind == RowKind.Indexed ? BytesAt(BodyOffset(offset), header.BodyBytes).ToArray() : null);
+        var needsBody = kind == RowKind.Indexed && header.BodyBytes <= LargeBodies.MaxInlineBytes;
+        return new RowSummary(
+            kind, header.BodyBytes, needsBody ? BytesAt(BodyOffset(offset), header.BodyBytes).ToArray() : null);
     }
 
     /// <summary>Attempts to add or replace a row. If there is no space, any previous row is removed.</summary>
@@ -179,7 +181,7 @@ internal sealed class RowSlab(int capacity)
 /// <summary>The facts about a row that the writer needs in order to replace it.</summary>
 /// <param name="Kind">Whether the row is plain, deleted or indexed.</param>
 /// <param name="BodyBytes">The length of its body.</param>
-/// <param name="Indexed">A copy of the body if it has index terms; otherwise null.</param>
+/// <param name="Indexed">A copy of the body if it has index terms and is stored inline; otherwise null.</param>
 internal readonly record struct RowSummary(RowKind Kind, int BodyBytes, byte[]? Indexed)
 {
     public RowSize Size => new(Kind == RowKind.Deleted, BodyBytes);
