@@ -45,8 +45,8 @@ public class BackReferenceTests : IDisposable
         }
 
         using var crashed = _folder.AfterCrashOf(engine);
-        Assert.InRange(
-            FileDamage.UsedLength(RedoFile.PathOf(crashed.Database, 0)), writes * ValueBytes, writes * ValueBytes * 1.2);
+        var logged = FileDamage.UsedLength(RedoFile.PathOf(crashed.Database, 0));
+        Assert.InRange(logged, writes * ValueBytes, writes * ValueBytes * 1.2);
     }
 
     [Fact]

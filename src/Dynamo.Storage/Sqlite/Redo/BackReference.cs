@@ -1,3 +1,4 @@
+using System.Buffers;
 using Dynamo.Core;
 
 namespace Dynamo.Storage;
@@ -35,15 +36,9 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
         if (offset < minOffset || Math.Min(body.Length, bytes) < minLength) return default;
 
         // The row cache would not do: the write that repairs a corrupt record must not refer to the corrupt bytes.
-        if (TryRead(previous.Segment, offset, bytes) is not { } source) return default;
-
-        // An old image comes first and the value last, and both may end alike.
-        var probe = source.AsSpan(^ProbeBytes);
-        if (body.IndexOf(probe) is not (>= 0 and var first)) return default;
-        var (end, lastEnd) = (first + ProbeBytes, body.LastIndexOf(probe) + ProbeBytes);
-        var length = CommonSuffixLength(body[..end], source);
-        if (lastEnd != end && CommonSuffixLength(body[..lastEnd], source) is var other && other > length)
-            (end, length) = (lastEnd, other);
+        var buffer = ArrayPool<byte>.Shared.Rent(bytes);
+        var (end, length) = Match(body, TryRead(previous.Segment, offset, buffer.AsSpan(0, bytes)));
+        ArrayPool<byte>.Shared.Return(buffer);
         return length < minLength ? default : new BackReference(offset, bytes, end - length, length);
     }
 
@@ -73,16 +68,27 @@ internal readonly record struct BackReference(int SourceOffset, int SourceBytes,
     }
 
     // An unreadable sector must not fail the write that replaces its record.
-    private static byte[]? TryRead(RedoSegment segment, int offset, int bytes)
+    private static ReadOnlySpan<byte> TryRead(RedoSegment segment, int offset, Span<byte> buffer)
     {
         try
         {
-            return segment.Read(offset, bytes);
+            if (segment.Cipher is not null) return segment.Read(offset, buffer.Length);
+            return segment.File.Read(buffer, offset) == buffer.Length ? buffer : [];
         }
         catch (SqliteFailure)
         {
-            return null;
+            return [];
         }
+    }
+
+    // Locates the source's end in a body. An old image comes first and the value last, and both may end alike.
+    private static (int End, int Length) Match(ReadOnlySpan<byte> body, ReadOnlySpan<byte> source)
+    {
+        if (source.IsEmpty || body.IndexOf(source[^ProbeBytes..]) is not (>= 0 and var first)) return default;
+        var (end, lastEnd) = (first + ProbeBytes, body.LastIndexOf(source[^ProbeBytes..]) + ProbeBytes);
+        var length = CommonSuffixLength(body[..end], source);
+        var lastLength = lastEnd == end ? 0 : CommonSuffixLength(body[..lastEnd], source);
+        return lastLength > length ? (lastEnd, lastLength) : (end, length);
     }
 
     private static int CommonSuffixLength(ReadOnlySpan<byte> x, ReadOnlySpan<byte> y)

@@ -58,17 +58,18 @@ internal sealed class RedoFrame
             _payload.Number(LoggedRow.ChecksumOf(row.Body));
         }
 
-        var body = reference.Omit(row.Body);
+        var storedBytes = row.Body.Length - reference.Length;
+        _payload.Count(storedBytes);
         if (_cipher is null)
         {
-            _payload.Bytes(body);
-            return HeaderBytes + _payload.Length - body.Length;
+            _payload.Raw(row.Body.AsSpan(0, reference.At));
+            _payload.Raw(row.Body.AsSpan(reference.At + reference.Length));
+            return HeaderBytes + _payload.Length - storedBytes;
         }
 
         var offset = HeaderBytes + _sealedBodyBytes;
-        _payload.Count(body.Length);
-        _bodiesToSeal.Add(body);
-        _sealedBodyBytes += body.Length + AesMessage.Overhead;
+        _bodiesToSeal.Add(reference.Omit(row.Body));
+        _sealedBodyBytes += storedBytes + AesMessage.Overhead;
         return offset;
     }
 
