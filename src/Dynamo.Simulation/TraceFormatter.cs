@@ -37,6 +37,9 @@ internal static class TraceFormatter
         PublishChanges m => $"publish the changes of {m.Key} up to {new Ballot(m.Version)}",
         RangeCheck m => $"compare a range of {m.Count} rows in epoch {m.Epoch} {m.Id}",
         RangeCheckReply m => $"{m.Id}: {m.Result}, {m.Rows.Length} rows",
+        ClearChanges m => $"clear {string.Join(", ", m.Keys.Select(static key => key.Key))} {m.Id}",
+        AcceptClears m => "accept the clears of "
+            + $"{string.Join(", ", m.Clears.Select(static c => $"{c.Published.Key} at {c.Chosen.Next()}"))} {m.Id}",
         PaxosPrepare m => $"prepare {m.Key} at {m.Ballot} {m.Id}",
         PaxosAccept m => $"accept {m.Key} at {m.Ballot}: {Of(m.Record)} {m.Id}",
         PaxosRead m => $"read {m.Key} in epoch {m.Epoch} {m.Id}",

@@ -101,7 +101,7 @@ internal sealed class ConsensusMachine : INodeMachine
         _node.Scope = ScopeOf(message);
 
         // Reads count as load too. The acceptor reports the votes that wait for the store.
-        if (_node.Scope.IsRequest && message is not (IConsensusResponse or PaxosAccept or PaxosPrepare))
+        if (_node.Scope.IsRequest && message is not (IConsensusResponse or PaxosAccept or PaxosPrepare or AcceptClears))
             _node.Budget.OnVote(TimeSpan.Zero);
         if (!_node.IsStoreCold || message is ConsistentCall) Dispatch(from, message);
         else DispatchAfterPrefetch(from, message);
@@ -183,6 +183,12 @@ internal sealed class ConsensusMachine : INodeMachine
                 break;
             case BallotRequest request when GroupForVote(from, request.Id, request.Key) is { } group:
                 group.Proposer.OnBallotRequest(from, request);
+                break;
+            case ClearChanges request:
+                _node.Clears.Add(from, request);
+                break;
+            case AcceptClears accept:
+                ClearAcceptor.OnAccept(_node, from, accept);
                 break;
             case TransactionHeartbeat heartbeat:
                 _node.Stalled.OnHeartbeat(heartbeat);

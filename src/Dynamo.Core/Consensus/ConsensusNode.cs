@@ -119,6 +119,8 @@ internal sealed class ConsensusNode
 
     public UnpublishedRows Unpublished { get; }
 
+    public ClearQueue Clears => field ??= new ClearQueue(this);
+
     /// <summary>The limit on reconfigurations, which keeps the pause of each group short.</summary>
     public ConcurrencyLimit Reconfigurations { get; }
 

@@ -556,6 +556,7 @@ public sealed class Coordinator : INodeMachine
         CoordinateWriteReply reply => reply.Id,
         ReplicaPutReply reply => reply.Id,
         ConsistentReply reply => reply.Id,
+        ClearChangesReply reply => reply.Id,
         VersionAgeReply reply => reply.Id,
         EmptyPartitions empty => empty.Id,
         ForwardAccepted accepted => accepted.Id,

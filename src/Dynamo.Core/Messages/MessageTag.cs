@@ -116,6 +116,10 @@ internal enum MessageTag : byte
     CopyGetReply = 231,
     BulkVote = 235,
     PublishChanges = 240,
+    ClearChanges = 241,
+    ClearChangesReply = 242,
+    AcceptClears = 243,
+    AcceptClearsReply = 244,
     EncryptionGet = 251,
     EncryptionGetReply = 252,
 }

@@ -38,7 +38,8 @@ public static partial class WireCodec
         tag is >= MessageTag.ConsistentCall and <= MessageTag.TransactionHeartbeat or MessageTag.EpochRaise
             or MessageTag.MarkReport or MessageTag.MarkReply or MessageTag.MissedKeysGet or MessageTag.MissedKeysReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
-            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply or MessageTag.PublishChanges
+            or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply
+            or >= MessageTag.PublishChanges and <= MessageTag.AcceptClearsReply
             or MessageTag.BulkVote or >= MessageTag.JournalGet and <= MessageTag.AcceptsReply;
 
     private static void WriteConsensus(WireWriter to, Message message)
@@ -91,13 +92,6 @@ public static partial class WireCodec
                 KeyWithPosition(to, m.RecordKey);
                 to.Fixed64(m.Attempt);
                 break;
-            case PublishChanges m:
-                KeyWithPosition(to, m.Key);
-                RecordCodec.Write(to, m.Log);
-                to.Signed(m.Version);
-                to.Count(m.Bytes);
-                to.Bool(m.IsUrgent);
-                break;
             case PaxosRead m:
                 Id(to, m.Id);
                 KeyWithPosition(to, m.Key);
@@ -145,7 +139,7 @@ public static partial class WireCodec
                 Tombstones(to, m.Group, m.Epoch, m.Tombstones);
                 break;
             default:
-                WriteGroupMessage(to, message);
+                WritePublishing(to, message);
                 break;
         }
     }
@@ -284,9 +278,6 @@ public static partial class WireCodec
             Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from), RecordCodec.ReadRecord(ref from)),
         MessageTag.TransactionHeartbeat => new TransactionHeartbeat(KeyWithPosition(ref from), from.Fixed64()),
         MessageTag.BallotRequest => new BallotRequest(Id(ref from), KeyWithPosition(ref from), ReadBallot(ref from)),
-        MessageTag.PublishChanges => new PublishChanges(
-            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue),
-            from.Bool()),
         MessageTag.PaxosRead => new PaxosRead(Id(ref from), KeyWithPosition(ref from), from.Count(Ballot.MaxEpoch)),
         MessageTag.PaxosReply => new PaxosReply(
             Id(ref from), Enum(ref from, Vote.Abstained), ReadBallot(ref from), ReadBallot(ref from),
@@ -295,8 +286,7 @@ public static partial class WireCodec
         MessageTag.VersionAgeReply => new VersionAgeReply(Id(ref from), Span(ref from)),
         MessageTag.TombstoneCheck =>
             new TombstoneCheck(Id(ref from), Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
-        MessageTag.TombstoneCheckReply => new TombstoneCheckReply(
-            Id(ref from), Page(ref from, static (ref WireReader from) => from.Count(MaxListed))),
+        MessageTag.TombstoneCheckReply => new TombstoneCheckReply(Id(ref from), ReadIndexes(ref from)),
         MessageTag.TombstoneRemove =>
             new TombstoneRemove(Group(ref from), from.Count(Ballot.MaxEpoch), Tombstones(ref from)),
         MessageTag.GroupStatus => new GroupStatus(Group(ref from), GroupReport.Read(ref from), from.Bool()),
@@ -329,7 +319,7 @@ public static partial class WireCodec
         MessageTag.GroupSurvey => new GroupSurvey(Id(ref from), Group(ref from)),
         MessageTag.GroupSurveyReply =>
             new GroupSurveyReply(Id(ref from), from.Fixed64(), Page(ref from, GroupReport.Read)),
-        _ => null,
+        _ => ReadPublishing(tag, ref from),
     };
 
     private static void Operation(WireWriter to, ConsistentOperation operation)

@@ -70,7 +70,7 @@ internal sealed class ForgetUncleared : StreamMutant
     private readonly Dictionary<(Key Key, long Version), long> _firstEnds = [];
 
     public override long DelayOf(Message message) =>
-        message is ConsistentCall { Operation.Kind: CallKind.Clear } ? ReplicaTimeout / 2 : 0;
+        message is ClearChanges or ConsistentCall { Operation.Kind: CallKind.Clear } ? ReplicaTimeout / 2 : 0;
 
     protected override ConsistentOperation OnCall(NodeId coordinator, ConsistentCall call)
     {

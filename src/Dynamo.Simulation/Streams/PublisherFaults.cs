@@ -51,6 +51,7 @@ internal sealed class PublisherFaults(Simulator simulator)
     {
         ConsistentCall call when CreatesPage(call) && simulator.Now < _stalledUntil => _stalledUntil - simulator.Now,
         PublishChanges or ConsistentCall { Operation.Kind: CallKind.Clear } when _random.Chance(2 * share) => Delay(),
+        ClearChanges or AcceptClears when _random.Chance(2 * share) => Delay(),
         ConsistentCall call when (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share) => Delay(),
         _ => 0,
     };

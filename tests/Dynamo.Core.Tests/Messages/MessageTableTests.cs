@@ -56,7 +56,7 @@ public sealed class MessageTableTests
 
     [Fact]
     public void Exactly_these_messages_can_serve_a_client_request() => Assert.Equal(
-        "BallotRequest ChangesGet ChangesGetReply "
+        "AcceptClears AcceptClearsReply BallotRequest ChangesGet ChangesGetReply ClearChanges ClearChangesReply "
         + "ConsistentCall ConsistentReply "
         + "CoordinateWrite CoordinateWriteReply ForwardAccepted ForwardIncrement ForwardPut ForwardReply IncrementTicket "
         + "IndexPage IndexPageReply ListPage ListPageReply OccupancyGet OccupancyReply OutlineGet OutlineGetReply "

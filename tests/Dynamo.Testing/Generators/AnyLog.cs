@@ -25,6 +25,8 @@ internal static class AnyLog
     public static PublishChanges Announcement(Prng r) =>
         new(AnyTransaction.SortedKey(r), Log(r), Number(r), r.Below(1 << 30), r.Chance(0.5));
 
+    public static PublishedKey Published(Prng r) => new(AnyTransaction.SortedKey(r), Log(r), Number(r));
+
     public static ConsistentOperation Operation(Prng r) => r.Below(3) switch
     {
         0 => new ConsistentOperation(OperationKind.Clear, Version: Number(r)) { Capture = new Capture(Log(r)) },

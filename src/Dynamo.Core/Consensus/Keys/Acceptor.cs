@@ -59,10 +59,29 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
         else
         {
             Invariant.Holds(ballot > row.Accepted, "A voter accepts ballots in increasing order.");
-            node.Journal.Add(key, ballot);
-            if (!node.HasJournal) node.RecentAccepts.Add(key, ballot, group.Configuration);
+            AddToJournal(key, ballot);
             Store(key, ConsistentRow.Accept(ballot, record), from, reply, IsChange(row, record));
         }
+    }
+
+    /// <summary>Votes on a clear as on an accept, and returns whether it is granted.</summary>
+    /// <param name="clear">The clear.</param>
+    /// <param name="row">The local row, with its whole record.</param>
+    /// <param name="changes">The step's next write, which must be durable before the vote is sent.</param>
+    public bool TryAccept(ClearAccept clear, ConsistentRow row, List<StoreChange> changes)
+    {
+        var (key, ballot) = (clear.Published.Key, clear.Chosen.Next());
+        node.Scope = new StepScope(group.Id, key, IsRequest: true);
+        if (!group.VotesIn(ballot.Epoch)) return false;
+        if (row.Accepted == ballot) return true;
+
+        // A record that was derived from any other row would give the ballot a second value.
+        if (row.Accepted != clear.Chosen || BreaksPromise(row, ballot)) return false;
+        var accepted = ConsistentRow.Accept(ballot, row.Record.Without(clear.Published));
+        AddToJournal(key, ballot);
+        changes.Add(group.Rows.Put(key, accepted, mayChangeVersion: false));
+        if (group.IsServing) group.Reaper.Track(key, accepted);
+        return true;
     }
 
     /// <summary>Votes on a peer's row as on a late accept. Returns the change, or null for a rejection.</summary>
@@ -152,6 +171,12 @@ internal sealed class Acceptor(ConsensusNode node, ConsensusGroup group)
     // flight, and the voters have agreed to forget the key on the assumption that no such accept can succeed.
     private bool BreaksPromise(ConsistentRow row, Ballot ballot) =>
         row.Exists ? ballot < row.Promised : ballot <= group.State.Floor;
+
+    private void AddToJournal(Key key, Ballot ballot)
+    {
+        node.Journal.Add(key, ballot);
+        if (!node.HasJournal) node.RecentAccepts.Add(key, ballot, group.Configuration);
+    }
 
     private bool MayRemove(Tombstone tombstone)
     {

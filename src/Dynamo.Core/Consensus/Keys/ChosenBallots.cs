@@ -27,8 +27,11 @@ internal sealed class ChosenBallots
             _recent = [];
         }
 
+        _older.Remove(key);
         _recent[key] = ballot;
     }
+
+    public bool Contains(Key key) => _recent.ContainsKey(key) || _older.ContainsKey(key);
 
     /// <summary>Removes and returns a key's ballot, or returns null if there is none.</summary>
     public Ballot? Take(Key key) =>

@@ -33,6 +33,10 @@ internal static class ChangeCapture
         return pending;
     }
 
+    /// <summary>Returns a record without the changes that have been published.</summary>
+    public static Record Without(this Record record, PublishedKey published) =>
+        record.With(record.Intent, record.Changes.Clear(new Capture(published.Log), published.Version));
+
     /// <summary>Adds the changes of a write. A step that leaves the image as it is has none.</summary>
     public static ImmutableArray<CapturedChange> Add(
         this ImmutableArray<CapturedChange> pending, Capture capture, Value? old, Sibling written)

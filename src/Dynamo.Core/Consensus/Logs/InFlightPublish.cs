@@ -13,6 +13,10 @@ namespace Dynamo.Core;
 internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origin, ShardPublisher publisher)
     : InFlightCalls(node, origin, "publish", timeout: null)
 {
+    // A voter rewrites all rows of a batch in one step.
+    private const int MaxBatchedBytes = 32 << 10;
+
+    private readonly Dictionary<NodeId, List<PublishedKey>> _batches = [];
     private readonly List<(Announced Key, ImmutableArray<CapturedChange> Changes)> _read = [];
     private readonly Dictionary<Key, SpillReader> _spilled = [];
     private List<Announced> _keys = [];
@@ -37,7 +41,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
 
     public override bool IsReadOnly => false;
 
-    protected override bool IsIdle => _state == State.Ended && base.IsIdle;
+    protected override bool IsIdle => _state == State.Ended && _batches.Count == 0 && base.IsIdle;
 
     private LogShard Shard => publisher.Shard;
 
@@ -49,6 +53,12 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     public void OnQueued()
     {
         if (_state == State.Waiting) WakeAt(publisher.ReadyAt, Begin);
+    }
+
+    public override void OnMessage(NodeId from, Message message, Instant now, Effects effects)
+    {
+        base.OnMessage(from, message, now, effects);
+        if (message is ClearChangesReply reply) EndBatch(from, reply);
     }
 
     protected override void Begin()
@@ -202,8 +212,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         if (head.IsDeleted || head.Start.Page > _head.End.Page)
             CallToCleanUp(Shard.PageKey(_head.End.Page), new ConsistentOperation(OperationKind.Swap), static _ => { });
 
-        var announcers = _keys.ToDictionary(static key => key.Key, static key => key.From);
-        foreach (var (key, version) in head.Uncleared) Clear(key, version, announcers.GetValueOrDefault(key));
+        ClearListed(head);
         End();
     }
 
@@ -214,10 +223,56 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         publisher.ForgetClears(_published);
     }
 
+    private void ClearListed(LogHead head)
+    {
+        var announcements = _keys.ToDictionary(static key => key.Key);
+        foreach (var (key, version) in head.Uncleared)
+        {
+            if (!announcements.TryGetValue(key, out var announced) || !MayBatch(announced))
+            {
+                Clear(key, version, announced?.From ?? default);
+            }
+            else if (publisher.TryStartClear(key, version, isBatched: true))
+            {
+                if (!_batches.TryGetValue(announced.From, out var keys)) _batches.Add(announced.From, keys = []);
+                keys.Add(new PublishedKey(key, Shard.Log, version));
+            }
+        }
+
+        foreach (var (voter, keys) in _batches)
+            Effects.Send(voter, new ClearChanges(Origin.Id, [.. keys], head.End.Page, publisher.NeedsPromptClears));
+        AwaitBatches(sentAt: Now);
+    }
+
+    private bool MayBatch(Announced key) => Node.View!.FormatLevel >= ClearChanges.Level
+        && key.Changes is { IsUrgent: false, Bytes: <= MaxBatchedBytes } && !_spilled.ContainsKey(key.Key)
+        && Node.View.IsReachable(key.From) && !Node.Voters.IsAvoided(key.From, Now);
+
+    // A round for each key would add to the load that makes a batch slow, so the timeout follows that of calls.
+    private void AwaitBatches(Instant sentAt)
+    {
+        var dueAt = Node.Voters.Calls.DueAt(sentAt, Now) + (Node.Settings.ReplicaTimeout * 2);
+        if (Now < dueAt) WakeAt(dueAt, () => AwaitBatches(sentAt));
+        else _batches.Keys.ToList().ForEach(voter => EndBatch(voter, reply: null));
+    }
+
+    private void EndBatch(NodeId voter, ClearChangesReply? reply)
+    {
+        if (!_batches.Remove(voter, out var keys)) return;
+        foreach (var (index, (key, _, version)) in keys.Index())
+        {
+            var isDone = reply?.Failed.Contains(index) == false;
+            publisher.OnClearEnded(key, version, isDone, isBatched: true);
+            if (!isDone) Clear(key, version, voter);
+        }
+
+        Node.Publishers.Resume(publisher);
+    }
+
     // Accepting a loss can undo a clear.
     private void ClearAgain(Announced key, long version)
     {
-        publisher.ForgetClear(key.Key);
+        publisher.ForgetClear(key.Key, key.Changes.IsUrgent);
         Clear(key.Key, version, key.From);
     }
 

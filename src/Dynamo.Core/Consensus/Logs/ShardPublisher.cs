@@ -22,10 +22,17 @@ internal sealed class ShardPublisher(LogShard shard)
     private readonly Dictionary<Key, Announced> _queued = [];
 
     // The versions up to which keys are being cleared, or have been.
-    private readonly Dictionary<Key, (long Version, bool IsDone)> _clears = [];
+    private readonly Dictionary<Key, (long Version, ClearState State)> _clears = [];
     private int _clearsInFlight;
-    private bool _isUrgent, _hasUrgentKey;
+    private bool _isUrgent, _hasUrgentKey, _tookUrgentKey;
     private Instant _nextPageAt, _retryAt, _pausesRepaidAt;
+
+    private enum ClearState
+    {
+        Batched,
+        InOwnRound,
+        Done,
+    }
 
     public LogShard Shard => shard;
 
@@ -36,6 +43,9 @@ internal sealed class ShardPublisher(LogShard shard)
     public InFlightPublish? Current { get; set; }
 
     public bool HasWork => _queued.Count > 0 && _clearsInFlight < MaxClearsInFlight;
+
+    /// <summary>Whether a drain or a key that is filling up waits, or the next page may wait for clears.</summary>
+    public bool NeedsPromptClears => _tookUrgentKey || _clearsInFlight >= MaxClearsInFlight / 2;
 
     public bool IsIdle => Current is null && _queued.Count == 0 && _clearsInFlight == 0;
 
@@ -70,6 +80,7 @@ internal sealed class ShardPublisher(LogShard shard)
         }
 
         _isUrgent = _queued.Count > 0;
+        _tookUrgentKey = _hasUrgentKey;
         _hasUrgentKey &= _queued.Count > 0;
         _nextPageAt = now + (PageInterval * Math.Min(keys.Count, MaxIntervals));
         return keys;
@@ -89,36 +100,37 @@ internal sealed class ShardPublisher(LogShard shard)
 
     /// <summary>Returns whether a key's record is known to have no change up to a version.</summary>
     public bool IsCleared(Key key, long version) =>
-        _clears.TryGetValue(key, out var clear) && clear.IsDone && clear.Version >= version;
+        _clears.TryGetValue(key, out var clear) && clear.State == ClearState.Done && clear.Version >= version;
 
     /// <summary>Notes the start of a clear. Returns false if it is needless.</summary>
-    public bool TryStartClear(Key key, long version)
+    public bool TryStartClear(Key key, long version, bool isBatched = false)
     {
         if (_clears.TryGetValue(key, out var clear) && clear.Version >= version) return false;
-        _clears[key] = (version, IsDone: false);
+        _clears[key] = (version, isBatched ? ClearState.Batched : ClearState.InOwnRound);
         _clearsInFlight++;
         return true;
     }
 
-    public void OnClearEnded(Key key, long version, bool isDone)
+    public void OnClearEnded(Key key, long version, bool isDone, bool isBatched = false)
     {
         _clearsInFlight--;
         if (_clears.GetValueOrDefault(key).Version != version) return;
-        if (isDone) _clears[key] = (version, IsDone: true);
-        else _clears.Remove(key);
+        if (isDone) _clears[key] = (version, ClearState.Done);
+        else if (_clears[key].State == (isBatched ? ClearState.Batched : ClearState.InOwnRound)) _clears.Remove(key);
     }
 
-    /// <summary>Forgets a key's clear if it has finished.</summary>
-    public void ForgetClear(Key key)
+    /// <summary>Forgets a key's clear if it has finished, or if it is urgent and may be waiting in a batch.</summary>
+    public void ForgetClear(Key key, bool isUrgent)
     {
-        if (_clears.GetValueOrDefault(key).IsDone) _clears.Remove(key);
+        if (!_clears.TryGetValue(key, out var clear)) return;
+        if (clear.State == ClearState.Done || (isUrgent && clear.State == ClearState.Batched)) _clears.Remove(key);
     }
 
     /// <summary>Forgets the finished clears of the keys that a head no longer lists.</summary>
     public void ForgetClears(Dictionary<Key, long> listed)
     {
         foreach (var (key, clear) in _clears)
-            if (clear.IsDone && !listed.ContainsKey(key)) _clears.Remove(key);
+            if (clear.State == ClearState.Done && !listed.ContainsKey(key)) _clears.Remove(key);
     }
 }
 

@@ -29,6 +29,7 @@ internal static class FetchPlans
         ConsistentCall { Operation: { Page: { } page, Condition: WriteCondition.Unchanged } } call
             when groups.Find(call.Key) is { } group => Bulk(group, page, withValues: false),
         BulkVote vote when groups.Find(vote.First) is { } group => Bulk(group, vote.Page, !vote.IsAccept),
+        AcceptClears accept when groups.IsOpen => ClearAcceptor.PlanFor(node, accept),
         AcceptsGet get when groups.IsOpen =>
             AcceptReplay.PlanFor(ReadLane.Scan, node.View.Ring, get.Keys, withValues: true),
         AcceptsReply reply when groups.IsOpen => AcceptReplay.PlanFor(

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Dynamo.Core;
 
 /// <summary>A request that a node publish a key's pending changes. It may be lost, late or duplicated.</summary>
@@ -12,3 +14,29 @@ internal sealed record PublishChanges(Key Key, LogId Log, long Version, int Byte
     /// <summary>A chosen record whose changes go to a spill row instead of the log, or null. Node-local.</summary>
     public Record? Overflow { get; init; }
 }
+
+/// <summary>A key whose changes up to a version are in a log.</summary>
+internal readonly record struct PublishedKey(Key Key, LogId Log, long Version);
+
+/// <summary>A publisher's request that the voter which has announced some keys clear them in one round.</summary>
+/// <param name="Id">The request's id at the coordinator.</param>
+/// <param name="Keys">The keys, which belong to one shard.</param>
+/// <param name="EndPage">The end of the head that lists them.</param>
+/// <param name="IsUrgent">Whether the voter should not wait for the requests of other shards.</param>
+internal sealed record ClearChanges(RequestId Id, ImmutableArray<PublishedKey> Keys, long EndPage, bool IsUrgent)
+    : Message
+{
+    public const int Level = 10;
+}
+
+/// <summary>The response to <see cref="ClearChanges"/>: the indexes of the keys that need their own round.</summary>
+internal sealed record ClearChangesReply(RequestId Id, ImmutableArray<int> Failed) : Message;
+
+/// <summary>The accept of the ballot after a chosen one, whose record loses its published changes.</summary>
+internal readonly record struct ClearAccept(PublishedKey Published, Ballot Chosen);
+
+/// <summary>Phase 2 for distinct keys of any groups. Each voter derives the records from its own rows.</summary>
+internal sealed record AcceptClears(RequestId Id, ImmutableArray<ClearAccept> Clears) : Message;
+
+/// <summary>The response to <see cref="AcceptClears"/>: the indexes of the clears that were not accepted.</summary>
+internal sealed record AcceptClearsReply(RequestId Id, ImmutableArray<int> Rejected) : Message, IConsensusResponse;

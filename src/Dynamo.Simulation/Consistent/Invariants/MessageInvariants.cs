@@ -29,6 +29,9 @@ internal sealed class MessageInvariants(
             case MarkReport report when report.Mark > StoreRollback.MarksOf(from.Disk.Durable, to).Own:
                 violate(from, $"reported the mark {report.Mark} to {to.Name} without having stored it");
                 break;
+            case AcceptClears accept:
+                _requests[(from.Name, to.Name, accept.Id)] = new Request(accept, Key: null, SealedOn: null);
+                break;
             case RowsGet get:
                 _requests[(from.Name, to.Name, get.Id)] = new Request(get, Key: null, SealedOn: null);
                 break;
@@ -52,6 +55,15 @@ internal sealed class MessageInvariants(
             case PaxosReply { Vote: Vote.Granted } vote
                 when _requests.GetValueOrDefault((to.Name, from.Name, vote.Id)) is { Key: { } key } request:
                 CheckVote(from, key, request, vote);
+                break;
+            case AcceptClearsReply votes when _requests.GetValueOrDefault((to.Name, from.Name, votes.Id))
+                is { Message: AcceptClears accept } request:
+                foreach (var (published, chosen) in accept.Clears.Where((_, i) => !votes.Rejected.Contains(i)))
+                {
+                    var vote = new PaxosReply(votes.Id, Vote.Granted, default, chosen.Next(), Record.Empty);
+                    CheckVote(from, published.Key, request, vote);
+                }
+
                 break;
             case RowsReply rows when _requests.GetValueOrDefault((to.Name, from.Name, rows.Id))?.Message is IGroupMessage get:
                 if (rows.Report.OffersRows) CheckRole(from, get.Group, rows.Report);

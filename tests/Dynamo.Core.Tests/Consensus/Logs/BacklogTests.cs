@@ -53,8 +53,7 @@ public class BacklogTests
     {
         var c = new ConsistentCluster();
         var log = new LogClient(c);
-        c.Cluster.WireAndLoopback = (_, to, message) =>
-            to != c.Node(2) || message is not PaxosAccept { Record.Changes.IsEmpty: true } sent || !sent.Key.Equals(X);
+        c.Cluster.WireAndLoopback = (_, to, message) => to != c.Node(2) || message is not AcceptClears;
         log.Publish(X, "1");
         Assert.True(log.HasPendingChanges());
 

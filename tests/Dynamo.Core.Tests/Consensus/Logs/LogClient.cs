@@ -23,7 +23,8 @@ internal sealed class LogClient(ConsistentCluster c, int shards = 1)
     public static string Show(LogEntry entry) =>
         $"{Encoding.UTF8.GetString(entry.KeyIn(Bucket).SortKey)}:{Show(entry.Change.Old)}>{Show(entry.Change.New)}";
 
-    public static bool IsClear(Message message) => message is ConsistentCall { Operation.Kind: OperationKind.Clear };
+    public static bool IsClear(Message message) =>
+        message is ClearChanges or ConsistentCall { Operation.Kind: OperationKind.Clear };
 
     public static bool Writes(Message message, Key key) =>
         message is ConsistentCall { Operation: { Kind: OperationKind.Swap, Value: not null } } call

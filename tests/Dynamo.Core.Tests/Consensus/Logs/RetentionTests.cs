@@ -88,9 +88,7 @@ public class RetentionTests
     public void A_change_that_a_loss_makes_pending_again_is_cleared_again()
     {
         var writer = _c.Cluster.Nodes.First(node => node != _log.Publisher);
-        _c.Cluster.Wire = (_, to, message) =>
-            to != _log.Publisher || message is not PaxosAccept { Record.Changes.IsEmpty: true } accept
-                || !accept.Key.Equals(X);
+        _c.Cluster.Wire = (_, to, message) => to != _log.Publisher || message is not AcceptClears;
         Assert.IsType<Stored>(_c.Cluster.Execute(writer, _log.Write(X, "1")));
         _c.Run(0.2);
         Assert.Single(_c.RowAt(_log.Publisher, X).Record.Changes);

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+
+namespace Dynamo.Core;
+
+// The messages that move pending changes to a change log.
+public static partial class WireCodec
+{
+    private static void WritePublishing(WireWriter to, Message message)
+    {
+        switch (message)
+        {
+            case PublishChanges m:
+                KeyWithPosition(to, m.Key);
+                RecordCodec.Write(to, m.Log);
+                to.Signed(m.Version);
+                to.Count(m.Bytes);
+                to.Bool(m.IsUrgent);
+                break;
+            case ClearChanges m:
+                Id(to, m.Id);
+                Page(to, m.Keys, key => Published(to, key));
+                to.Signed(m.EndPage);
+                to.Bool(m.IsUrgent);
+                break;
+            case ClearChangesReply m:
+                Id(to, m.Id);
+                Page(to, m.Failed, to.Count);
+                break;
+            case AcceptClears m:
+                Id(to, m.Id);
+                Page(to, m.Clears, clear =>
+                {
+                    Published(to, clear.Published);
+                    Write(to, clear.Chosen);
+                });
+                break;
+            case AcceptClearsReply m:
+                Id(to, m.Id);
+                Page(to, m.Rejected, to.Count);
+                break;
+            default:
+                WriteGroupMessage(to, message);
+                break;
+        }
+    }
+
+    private static Message? ReadPublishing(MessageTag tag, ref WireReader from) => tag switch
+    {
+        MessageTag.PublishChanges => new PublishChanges(
+            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue),
+            from.Bool()),
+        MessageTag.ClearChanges =>
+            new ClearChanges(Id(ref from), Page(ref from, Published), from.Signed(), from.Bool()),
+        MessageTag.ClearChangesReply => new ClearChangesReply(Id(ref from), ReadIndexes(ref from)),
+        MessageTag.AcceptClears => new AcceptClears(
+            Id(ref from),
+            Page(ref from, static (ref WireReader from) => new ClearAccept(Published(ref from), ReadBallot(ref from)))),
+        MessageTag.AcceptClearsReply => new AcceptClearsReply(Id(ref from), ReadIndexes(ref from)),
+        _ => null,
+    };
+
+    private static void Published(WireWriter to, PublishedKey published)
+    {
+        KeyWithPosition(to, published.Key);
+        RecordCodec.Write(to, published.Log);
+        to.Signed(published.Version);
+    }
+
+    private static PublishedKey Published(ref WireReader from) =>
+        new(KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed());
+
+    private static ImmutableArray<int> ReadIndexes(ref WireReader from) =>
+        Page(ref from, static (ref WireReader from) => from.Count(MaxListed));
+}
