@@ -185,6 +185,7 @@ internal sealed class ConsensusMachine : INodeMachine
                 group.Proposer.OnBallotRequest(from, request);
                 break;
             case ClearChanges request:
+                _node.Unpublished.LearnEnd(request);
                 _node.Clears.Add(from, request);
                 break;
             case AcceptClears accept:

@@ -38,6 +38,7 @@ internal static class MessageTable
         PaxosAccept => new(Tag.PaxosAccept, 6, To.Consensus, Request),
         PaxosRead => new(Tag.PaxosRead, 6, To.Consensus, Request),
         PaxosReply => new(Tag.PaxosReply, 6, To.Consensus, Request),
+        PublishChanges { Fresh: not null } => new(Tag.PublishChanges, FreshChanges.Level, To.Coordinator, Request),
         PublishChanges => new(Tag.PublishChanges, LogId.Level, To.Coordinator, Request),
         ClearChanges => new(Tag.ClearChanges, ClearChanges.Level, To.Consensus, Request),
         ClearChangesReply => new(Tag.ClearChangesReply, ClearChanges.Level, To.Coordinator, Request),

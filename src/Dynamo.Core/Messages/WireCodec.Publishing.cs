@@ -5,6 +5,8 @@ namespace Dynamo.Core;
 // The messages that move pending changes to a change log.
 public static partial class WireCodec
 {
+    private const byte UrgentAnnouncement = 1, FreshAnnouncement = 2;
+
     private static void WritePublishing(WireWriter to, Message message)
     {
         switch (message)
@@ -14,7 +16,10 @@ public static partial class WireCodec
                 RecordCodec.Write(to, m.Log);
                 to.Signed(m.Version);
                 to.Count(m.Bytes);
-                to.Bool(m.IsUrgent);
+                to.Byte((byte)((m.IsUrgent ? UrgentAnnouncement : 0) | (m.Fresh is null ? 0 : FreshAnnouncement)));
+                if (m.Fresh is null) break;
+                RecordCodec.Write(to, m.Fresh.Chosen);
+                to.Signed(m.Fresh.FirstPage);
                 break;
             case ClearChanges m:
                 Id(to, m.Id);
@@ -46,9 +51,7 @@ public static partial class WireCodec
 
     private static Message? ReadPublishing(MessageTag tag, ref WireReader from) => tag switch
     {
-        MessageTag.PublishChanges => new PublishChanges(
-            KeyWithPosition(ref from), RecordCodec.ReadLog(ref from), from.Signed(), from.Count(int.MaxValue),
-            from.Bool()),
+        MessageTag.PublishChanges => ReadAnnouncement(ref from),
         MessageTag.ClearChanges =>
             new ClearChanges(Id(ref from), Page(ref from, Published), from.Signed(), from.Bool()),
         MessageTag.ClearChangesReply => new ClearChangesReply(Id(ref from), ReadIndexes(ref from)),
@@ -58,6 +61,17 @@ public static partial class WireCodec
         MessageTag.AcceptClearsReply => new AcceptClearsReply(Id(ref from), ReadIndexes(ref from)),
         _ => null,
     };
+
+    private static PublishChanges ReadAnnouncement(ref WireReader from)
+    {
+        var (key, log, version) = Published(ref from);
+        var (bytes, flags) = (from.Count(int.MaxValue), from.Byte());
+        if (flags > (UrgentAnnouncement | FreshAnnouncement)) from.Fail($"An announcement has the flags {flags}.");
+        return new PublishChanges(key, log, version, bytes, (flags & UrgentAnnouncement) != 0)
+        {
+            Fresh = (flags & FreshAnnouncement) == 0 ? null : new(RecordCodec.ReadRecord(ref from), from.Signed()),
+        };
+    }
 
     private static void Published(WireWriter to, PublishedKey published)
     {

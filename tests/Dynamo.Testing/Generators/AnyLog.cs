@@ -23,7 +23,10 @@ internal static class AnyLog
     ];
 
     public static PublishChanges Announcement(Prng r) =>
-        new(AnyTransaction.SortedKey(r), Log(r), Number(r), r.Below(1 << 30), r.Chance(0.5));
+        new(AnyTransaction.SortedKey(r), Log(r), Number(r), r.Below(1 << 30), r.Chance(0.5))
+        {
+            Fresh = r.Chance(0.5) ? new FreshChanges(PendingRecord(r), Number(r)) : null,
+        };
 
     public static PublishedKey Published(Prng r) => new(AnyTransaction.SortedKey(r), Log(r), Number(r));
 

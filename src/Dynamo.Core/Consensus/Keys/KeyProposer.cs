@@ -25,6 +25,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
     private Ballot _highestSeen;
     private (Ballot Accepted, Record Record) _latest;
     private Record _proposed = Record.Empty;
+    private FreshChanges? _fresh;
     private int _failures;
     private int _timeouts;
     private bool _isLarge, _wasRejected, _hasOwnVote;
@@ -253,6 +254,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         var record = Proposal.Evaluate(_latest.Record, _queue, _ballot, group.Configuration, Node.Voter, Node.Now);
         Proposal.Verify(_latest.Record, record, _queue);
         _proposed = record.Changes.IsEmpty ? Record.Empty : record;
+        _fresh = Node.Unpublished.FreshChangesOf(key, _latest.Record, record);
         Broadcast(Phase.Accepting, new PaxosAccept(NewRequest(), key, _ballot, record), record);
     }
 
@@ -291,7 +293,7 @@ internal sealed class KeyProposer(ConsensusNode node, ConsensusGroup group, Key 
         // The publisher's own rounds would otherwise announce its keys again and again.
         if (!_proposed.Changes.IsEmpty && _queue.Exists(static pending => pending.IsBackground
             || pending.Operation.Kind is not (OperationKind.Read or OperationKind.ReadIfAgreed or OperationKind.Clear)))
-            Node.Unpublished.Announce(key, _proposed);
+            Node.Unpublished.Announce(key, _proposed, _fresh);
         if (!_proposed.Changes.IsEmpty && _queue.Exists(static pending => pending.Operation.IsChange))
             Node.Unpublished.SpillIfStalled(key, _proposed);
         foreach (var pending in _queue)

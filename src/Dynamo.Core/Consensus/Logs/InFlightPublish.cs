@@ -8,7 +8,8 @@ namespace Dynamo.Core;
 ///   Waiting --> learn the head --> Reading the keys --> Appending: create the page, swap the head --> clear the keys
 /// </code>
 /// A published change is listed in the head, or was cleared before that head was written. The keys are read after the
-/// head, so each of their other changes is in no earlier page. See docs/design/change-log.md.
+/// head, so each of their other changes is in no earlier page. <see cref="RecentPages"/> can show the same for an
+/// announced change, which saves the read. See docs/design/change-log.md.
 /// </remarks>
 internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origin, ShardPublisher publisher)
     : InFlightCalls(node, origin, "publish", timeout: null)
@@ -89,7 +90,12 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             if (_state == State.Reading) _state = State.Overdue;
             AppendIfReady();
         });
-        foreach (var key in _keys) CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
+        foreach (var key in _keys)
+        {
+            if (key.Changes.Fresh is { } fresh && publisher.Recent.Excludes(key.Key, fresh))
+                OnChanges(key, fresh.Chosen.Changes);
+            else CallAt(key.From, key.Key, ConsistentOperation.Read, read => OnRead(key, read));
+        }
     }
 
     // A key that cannot be read is left to its voters, which announce it again.
@@ -193,11 +199,11 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
             End = new LogOffset(_head.End.Page + 1, _head.End.Bytes + stored.Length),
             Uncleared = [.. uncleared.Select(static entry => (entry.Key, entry.Value))],
         };
-        CallToCleanUp(Shard.HeadKey(), next.Swap(), OnHeadSwapped);
+        CallToCleanUp(Shard.HeadKey(), next.Swap(), swapped => OnHeadSwapped(swapped, page));
     }
 
     // Whether or not the swap has succeeded, the current head tells which changes are published.
-    private void OnHeadSwapped(CallResult result)
+    private void OnHeadSwapped(CallResult result, LogPage page)
     {
         if (result.Failure is not null)
         {
@@ -206,12 +212,13 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         }
 
         var head = LogHead.Of(Shard, result.Record);
-        Adopt(head);
 
         // After a long pause, this publisher may have recreated a page that was trimmed.
         if (head.IsDeleted || head.Start.Page > _head.End.Page)
             CallToCleanUp(Shard.PageKey(_head.End.Page), new ConsistentOperation(OperationKind.Swap), static _ => { });
+        else if (head.End.Page > _head.End.Page) publisher.Recent.Add(_head.End.Page, page);
 
+        Adopt(head);
         ClearListed(head);
         End();
     }
@@ -219,6 +226,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     private void Adopt(LogHead head)
     {
         publisher.Head = head;
+        publisher.Recent.MoveTo(head.End.Page);
         _published = head.Uncleared.ToDictionary(static entry => entry.Key, static entry => entry.Version);
         publisher.ForgetClears(_published);
     }

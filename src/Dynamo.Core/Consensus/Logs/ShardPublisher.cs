@@ -1,7 +1,7 @@
 namespace Dynamo.Core;
 
 /// <summary>The state that a node keeps between the pages that it publishes for one shard.</summary>
-/// <remarks>Nothing here is needed for safety, so several nodes may publish a shard at once.</remarks>
+/// <remarks>Any of it may be lost or outdated, so several nodes may publish a shard at once.</remarks>
 internal sealed class ShardPublisher(LogShard shard)
 {
     /// <summary>The least time between pages that are neither full nor urgent. Each costs three Paxos phases.</summary>
@@ -13,6 +13,9 @@ internal sealed class ShardPublisher(LogShard shard)
     private const int MaxIntervals = 3;
 
     private const int MaxQueuedKeys = 100_000, MaxClearsInFlight = 2 * MaxKeysPerPage;
+
+    // A longer queue keeps no images, which bounds its memory.
+    private const int MaxFreshKeys = 4 * MaxKeysPerPage;
 
     // Pauses may add up to this much lag, and to a tenth of the time in the long run.
     private const int PauseShare = 10;
@@ -39,6 +42,8 @@ internal sealed class ShardPublisher(LogShard shard)
     /// <summary>The latest known head, or null if it must be read.</summary>
     public LogHead? Head { get; set; }
 
+    public RecentPages Recent { get; } = new();
+
     /// <summary>The request that is publishing a page, or waiting to, or null.</summary>
     public InFlightPublish? Current { get; set; }
 
@@ -63,6 +68,8 @@ internal sealed class ShardPublisher(LogShard shard)
             if (_queued.Count == MaxQueuedKeys) return;
             _order.Enqueue(key.Key);
         }
+
+        if (_queued.Count >= MaxFreshKeys) key = key with { Changes = key.Changes with { Fresh = null } };
 
         // The first announcer has proposed the change, and can clear it without a prepare.
         if (known is null || key.Changes.Version > known.Changes.Version) _queued[key.Key] = key;

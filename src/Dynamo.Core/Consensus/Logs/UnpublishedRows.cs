@@ -8,10 +8,11 @@ namespace Dynamo.Core;
 internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
 {
     private const int MaxAnnouncementsPerTick = 512, MaxRoundsPerTick = 128, MaxBytesPerTick = 1 << 20;
-    private const int RetriesPerRound = 4, MaxBackoff = 4, PhasesToPublish = 6;
+    private const int RetriesPerRound = 4, MaxBackoff = 4, PhasesToPublish = 6, MaxKnownEnds = 16_384;
 
     private readonly Dictionary<Key, Entry> _rows = [];
     private readonly Dictionary<LogShard, ShardBacklog> _shards = [];
+    private readonly Dictionary<LogShard, long> _knownEnds = [];
     private bool _hasReported;
 
     /// <summary>The keys of the rows with pending changes, and of the spill rows.</summary>
@@ -20,12 +21,28 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     public SpillCleanup Cleanup => field ??= new SpillCleanup(
         Node, () => _rows.Values.Select(static entry => entry.SpillPrefix).OfType<string>());
 
+    /// <summary>Notes the end of a shard that its publisher has reported.</summary>
+    public void LearnEnd(ClearChanges request)
+    {
+        if (_knownEnds.Count >= MaxKnownEnds) _knownEnds.Clear();
+        if (request.Keys is [var any, ..]) _knownEnds[LogShard.Of(any.Key, any.Log)] = request.EndPage;
+    }
+
+    /// <summary>Returns the changes to announce if a proposal is chosen, or null if the key must be read.</summary>
+    /// <remarks>Call it before the accept is sent. From then on, another node may publish the changes.</remarks>
+    public FreshChanges? FreshChangesOf(Key key, Record latest, Record proposed) =>
+        proposed is { Changes: [var first, ..] changes, Intent: null } && latest.Changes.IsEmpty
+        && Node.View.FormatLevel >= FreshChanges.Level && changes.All(change => change.Log == first.Log)
+        && Math.Max(proposed.BodyBytes, changes.Sum(static change => change.Bytes)) <= FreshChanges.MaxBytes
+            ? new FreshChanges(proposed, _knownEnds.GetValueOrDefault(LogShard.Of(key, first.Log)))
+            : null;
+
     /// <summary>Asks the publishers to publish the changes of a record that has been chosen.</summary>
-    public void Announce(Key key, Record chosen)
+    public void Announce(Key key, Record chosen, FreshChanges? fresh = null)
     {
         if (chosen.Changes.IsEmpty) return;
         foreach (var log in chosen.Changes.Select(static change => change.Log).Distinct())
-            Send(ChangeCapture.Announce(key, chosen, log)!);
+            Send(ChangeCapture.Announce(key, chosen, log)! with { Fresh = fresh });
     }
 
     /// <summary>Makes room in a chosen record that is filling up while its log takes nothing.</summary>

@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 namespace Dynamo.Core;
 
 /// <summary>A request that a node publish a key's pending changes. It may be lost, late or duplicated.</summary>
-/// <remarks>It has no images, because they may have been published and cleared by the time it arrives.</remarks>
 /// <param name="Key">The key.</param>
 /// <param name="Log">The log.</param>
 /// <param name="Version">The version of the latest change.</param>
@@ -13,6 +12,17 @@ internal sealed record PublishChanges(Key Key, LogId Log, long Version, int Byte
 {
     /// <summary>A chosen record whose changes go to a spill row instead of the log, or null. Node-local.</summary>
     public Record? Overflow { get; init; }
+
+    /// <summary>The changes themselves, or null if the publisher must read the key. Needs protocol level 10.</summary>
+    public FreshChanges? Fresh { get; init; }
+}
+
+/// <summary>The changes that one round has added to a key without pending ones.</summary>
+/// <param name="Chosen">The round's record, which has been chosen.</param>
+/// <param name="FirstPage">An end that the shard had before the round, so no earlier page has the changes.</param>
+internal sealed record FreshChanges(Record Chosen, long FirstPage)
+{
+    public const int Level = 10, MaxBytes = 16 << 10;
 }
 
 /// <summary>A key whose changes up to a version are in a log.</summary>
