@@ -34,8 +34,14 @@ internal sealed class PublisherFaults(Simulator simulator)
     }
 
     private static bool Writes(ConsistentCall call, int dots) =>
-        call.Operation is { Kind: CallKind.Swap, Value: not null }
-        && LogShard.Owns(call.Key) && call.Key.Name.Count((byte)'.') == dots;
+        call.Operation is { Kind: CallKind.Swap, Value: not null } && IsLogKey(call.Key, dots);
+
+    private static bool IsLogKey(Key key, int dots) => LogShard.Owns(key) && key.Name.Count((byte)'.') == dots;
+
+    // A publisher calls its own voter if it can, and then only the round crosses the network.
+    private static bool BeginsPage(Message message) => message is PaxosPrepare prepare
+        ? IsLogKey(prepare.Key, dots: 2)
+        : message is ConsistentCall call && CreatesPage(call);
 
     // No page is created for some seconds, so busy keys spill their changes.
     private void Stall()
@@ -49,10 +55,11 @@ internal sealed class PublisherFaults(Simulator simulator)
 
     private long DelayOf(Message message, double share) => message switch
     {
-        ConsistentCall call when CreatesPage(call) && simulator.Now < _stalledUntil => _stalledUntil - simulator.Now,
+        _ when BeginsPage(message) && simulator.Now < _stalledUntil => _stalledUntil - simulator.Now,
         PublishChanges or ConsistentCall { Operation.Kind: CallKind.Clear } when _random.Chance(2 * share) => Delay(),
         ClearChanges or AcceptClears when _random.Chance(2 * share) => Delay(),
-        ConsistentCall call when (CreatesPage(call) || SwapsHead(call)) && _random.Chance(share) => Delay(),
+        ConsistentCall call when SwapsHead(call) && _random.Chance(share) => Delay(),
+        _ when BeginsPage(message) && _random.Chance(share) => Delay(),
         _ => 0,
     };
 

@@ -152,7 +152,9 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         var page = ComposePage();
         var create = new ConsistentOperation(
             OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = page.Encode() });
-        CallToCleanUp(Shard.PageKey(_head.End.Page), create, OnPageStored);
+
+        // Another proposer would have to receive the page, and return it.
+        CallAt(Node.Self, Shard.PageKey(_head.End.Page), create, result => OnPageStored(result, page, create.Value!));
     }
 
     private LogPage ComposePage()
@@ -182,9 +184,10 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     }
 
     // The stored page may be another publisher's, which was built on the same end and is just as valid.
-    private void OnPageStored(CallResult result)
+    private void OnPageStored(CallResult result, LogPage own, Value encoded)
     {
-        if (result.Record.Siblings is not [{ Value.Body: var stored }] || LogPage.Decode(stored) is not { } page)
+        if (result.Record.Siblings is not [{ Value.Body: var stored }]
+            || (stored.Span.SequenceEqual(encoded.Body.Span) ? own : LogPage.Decode(stored)) is not { } page)
         {
             Fail();
             return;
