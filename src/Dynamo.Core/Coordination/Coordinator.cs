@@ -173,6 +173,9 @@ public sealed class Coordinator : INodeMachine
                 if (_node.Publishers.OnAnnounced(from, changes) is { } waiting) Advance(waiting, now, effects);
                 StartLogWork(now, effects);
                 break;
+            case ShardRead read:
+                if (_node.Publishers.OnRead(read, now) is { } hastened) Advance(hastened, now, effects);
+                break;
             case ForwardPut forward:
                 OnForward(from, forward, now, effects);
                 break;

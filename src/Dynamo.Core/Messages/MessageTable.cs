@@ -44,6 +44,7 @@ internal static class MessageTable
         ClearChangesReply => new(Tag.ClearChangesReply, ClearChanges.Level, To.Coordinator, Request),
         AcceptClears => new(Tag.AcceptClears, ClearChanges.Level, To.Consensus, Request),
         AcceptClearsReply => new(Tag.AcceptClearsReply, ClearChanges.Level, To.Consensus, Request),
+        ShardRead => new(Tag.ShardRead, ShardRead.Level, To.Coordinator),
         BallotRequest => new(Tag.BallotRequest, BallotRequest.Level, To.Consensus, Request),
         TransactionHeartbeat => new(Tag.TransactionHeartbeat, TransactionHeartbeat.Level, To.Consensus, Request),
         VersionAgeGet => new(Tag.VersionAgeGet, 7, To.Consensus, Request),

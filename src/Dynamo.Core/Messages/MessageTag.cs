@@ -120,6 +120,7 @@ internal enum MessageTag : byte
     ClearChangesReply = 242,
     AcceptClears = 243,
     AcceptClearsReply = 244,
+    ShardRead = 245,
     EncryptionGet = 251,
     EncryptionGetReply = 252,
 }

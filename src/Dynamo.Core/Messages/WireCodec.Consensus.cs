@@ -39,7 +39,7 @@ public static partial class WireCodec
             or MessageTag.MarkReport or MessageTag.MarkReply or MessageTag.MissedKeysGet or MessageTag.MissedKeysReply
             or MessageTag.PageGet or MessageTag.PageMatch or MessageTag.RangeCheck or MessageTag.RangeCheckReply
             or MessageTag.VersionAgeGet or MessageTag.VersionAgeReply
-            or >= MessageTag.PublishChanges and <= MessageTag.AcceptClearsReply
+            or >= MessageTag.PublishChanges and <= MessageTag.ShardRead
             or MessageTag.BulkVote or >= MessageTag.JournalGet and <= MessageTag.AcceptsReply;
 
     private static void WriteConsensus(WireWriter to, Message message)

@@ -43,6 +43,11 @@ public static partial class WireCodec
                 Id(to, m.Id);
                 Page(to, m.Rejected, to.Count);
                 break;
+            case ShardRead m:
+                to.Bytes(TypedBucket.Utf8(m.Shard.Bucket));
+                RecordCodec.Write(to, m.Shard.Log);
+                to.Count(m.Shard.Index);
+                break;
             default:
                 WriteGroupMessage(to, message);
                 break;
@@ -59,6 +64,8 @@ public static partial class WireCodec
             Id(ref from),
             Page(ref from, static (ref WireReader from) => new ClearAccept(Published(ref from), ReadBallot(ref from)))),
         MessageTag.AcceptClearsReply => new AcceptClearsReply(Id(ref from), ReadIndexes(ref from)),
+        MessageTag.ShardRead => new ShardRead(
+            new LogShard(from.Bucket()?.Text ?? "", RecordCodec.ReadLog(ref from), from.Count(LogId.MaxShards))),
         _ => null,
     };
 

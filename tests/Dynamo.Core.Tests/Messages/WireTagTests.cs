@@ -77,7 +77,7 @@ public class WireTagTests
             + " NodeStopping=210 NodeStoppingReply=211 DiskNotice=212 RangeCheck=220 RangeCheckReply=221"
             + " CopyGet=230 CopyGetReply=231"
             + " BulkVote=235 PublishChanges=240 ClearChanges=241 ClearChangesReply=242"
-            + " AcceptClears=243 AcceptClearsReply=244 EncryptionGet=251 EncryptionGetReply=252",
+            + " AcceptClears=243 AcceptClearsReply=244 ShardRead=245 EncryptionGet=251 EncryptionGetReply=252",
             Numbers<MessageTag>());
         Assert.Equal("GetRequest=1 PutRequest=2 DeleteRequest=3 ListRequest=4 IncrementRequest=5 OwnerReadRequest=6 ReadListing=7 FindRequest=8"
             + " ConsistentWriteRequest=20 WatchRequest=30 BucketAdminRequest=45"

@@ -20,6 +20,7 @@ internal static class AnyConsensus
         r => new PaxosPrepare(Any.Id(r), Any.Key(r), Ballot(r), Ballot(r)),
         r => new PaxosAccept(Any.Id(r), Any.Key(r), Ballot(r), r.Chance(0.3) ? AnyLog.PendingRecord(r) : Any.Record(r)),
         AnyLog.Announcement,
+        AnyLog.ReaderNotice,
         r => new ClearChanges(Any.Id(r), Any.Many(r, 4, AnyLog.Published), r.Below(1 << 30), r.Chance(0.5)),
         r => new ClearChangesReply(Any.Id(r), Any.Many(r, 4, static x => x.Below(128))),
         r => new AcceptClears(Any.Id(r), Any.Many(r, 4, static x => new ClearAccept(AnyLog.Published(x), Ballot(x)))),

@@ -57,6 +57,7 @@ internal sealed class InFlightLogRead(CoordinatingNode node, RequestOrigin origi
 
     protected override void Begin() => ReadHead(request.Shard, head =>
     {
+        if (request.Page < head.End.Page) Node.Publishers.ReportReader(ShardAt(request.Shard), Now, Effects);
         if (request.Page == head.End.Page && !head.IsDeleted) Node.Publishers.OnReaderIdle(request, Now);
         if (request.Page < head.Start.Page || request.Page >= head.End.Page) Respond(head);
         else ReadPages(count: 1, Math.Min(head.End.Page - request.Page, request.MaxPages));

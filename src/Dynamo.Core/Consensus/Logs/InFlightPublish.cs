@@ -84,6 +84,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         _head = head;
         Adopt(head);
         _keys = publisher.TakeKeys(Now);
+        publisher.SlowDownIfUnread(_keys.Count, Now, Node.Settings);
         _reading = _keys.Count;
         WakeAt(Now + Node.Settings.ReplicaTimeout, () =>
         {

@@ -9,6 +9,7 @@ internal sealed class Publishers(CoordinatingNode node)
 
     private readonly Dictionary<LogShard, ShardPublisher> _shards = [];
     private readonly Dictionary<(string Bucket, LogId Log), Instant> _drainedAt = [];
+    private readonly Dictionary<LogShard, Instant> _readerReportedAt = [];
     private readonly Queue<Func<RequestOrigin, InFlightCalls?>> _due = [];
     private readonly Dictionary<(string Type, PartitionId Partition), Key> _spillScopes = [];
     private readonly Dictionary<Key, SpillRow> _spilling = [];
@@ -36,6 +37,25 @@ internal sealed class Publishers(CoordinatingNode node)
         publisher.Enqueue(new Announced(changes, from));
         publisher.Current?.OnQueued();
         Resume(publisher);
+        return publisher.Current;
+    }
+
+    /// <summary>Notifies a shard's publisher of a reader on this node, unless that was done recently.</summary>
+    public void ReportReader(LogShard shard, Instant now, Effects effects)
+    {
+        if (node.View!.SpokenLevel < ShardRead.Level
+            || (_readerReportedAt.TryGetValue(shard, out var last) && now - last < ShardRead.Interval)) return;
+        if (_readerReportedAt.Count >= MaxRemembered) _readerReportedAt.Clear();
+        _readerReportedAt[shard] = now;
+        effects.Send(shard.PublisherIn(node.View, owner => node.Voters.IsAvoided(owner, now)), new ShardRead(shard));
+    }
+
+    /// <summary>Notes a reader. Returns the shard's request in flight, as <see cref="OnAnnounced"/> does.</summary>
+    public InFlightPublish? OnRead(ShardRead read, Instant now)
+    {
+        if (!_shards.TryGetValue(read.Shard, out var publisher)) return null;
+        publisher.OnRead(now);
+        publisher.Current?.OnQueued();
         return publisher.Current;
     }
 

@@ -12,6 +12,10 @@ internal sealed class ShardPublisher(LogShard shard)
     // A busy shard waits this many intervals, so that more changes share a page.
     private const int MaxIntervals = 3;
 
+    // Without a reader, it waits this long. A new publisher first allows readers the time to find it.
+    private static readonly TimeSpan UnreadInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReaderGrace = ShardRead.Interval * 2;
+
     private const int MaxQueuedKeys = 100_000, MaxClearsInFlight = 2 * MaxKeysPerPage;
 
     // A longer queue keeps no images, which bounds its memory.
@@ -28,7 +32,8 @@ internal sealed class ShardPublisher(LogShard shard)
     private readonly Dictionary<Key, (long Version, ClearState State)> _clears = [];
     private int _clearsInFlight;
     private bool _isUrgent, _hasUrgentKey, _tookUrgentKey;
-    private Instant _nextPageAt, _retryAt, _pausesRepaidAt;
+    private Instant _lastPageAt, _nextPageAt, _promptPageAt, _retryAt, _pausesRepaidAt;
+    private Instant? _readUntil;
 
     private enum ClearState
     {
@@ -61,6 +66,8 @@ internal sealed class ShardPublisher(LogShard shard)
     /// <summary>Queues a key. One that does not fit is announced again by its voters.</summary>
     public void Enqueue(Announced key)
     {
+        // Any other key is large, is collecting changes, or has already waited.
+        if (key.Changes.Fresh is null) _nextPageAt = _promptPageAt;
         _isUrgent |= key.Changes.IsUrgent;
         _hasUrgentKey |= key.Changes.IsUrgent;
         if (!_queued.TryGetValue(key.Key, out var known))
@@ -89,8 +96,25 @@ internal sealed class ShardPublisher(LogShard shard)
         _isUrgent = _queued.Count > 0;
         _tookUrgentKey = _hasUrgentKey;
         _hasUrgentKey &= _queued.Count > 0;
-        _nextPageAt = now + (PageInterval * Math.Min(keys.Count, MaxIntervals));
+        _nextPageAt = _promptPageAt = now + (PageInterval * Math.Min(keys.Count, MaxIntervals));
         return keys;
+    }
+
+    /// <summary>Lets the next page collect more changes, if the shard is busy and has no reader.</summary>
+    /// <remarks>The wait is at most a replica timeout, because voters announce a change again after two.</remarks>
+    public void SlowDownIfUnread(int keys, Instant now, NodeSettings settings)
+    {
+        var isBusy = keys > 1 || now < _lastPageAt + (PageInterval * MaxIntervals);
+        _lastPageAt = now;
+        _readUntil ??= now + ReaderGrace;
+        var until = Instant.Min(now + UnreadInterval, now + settings.ReplicaTimeout);
+        if (isBusy && now >= _readUntil.Value && until > _nextPageAt) _nextPageAt = until;
+    }
+
+    public void OnRead(Instant now)
+    {
+        _readUntil = now + ShardRead.Lifetime;
+        _nextPageAt = _promptPageAt;
     }
 
     /// <summary>Attempts to delay the next page in favor of clients. A full key or a drain prevents that.</summary>

@@ -50,3 +50,12 @@ internal sealed record AcceptClears(RequestId Id, ImmutableArray<ClearAccept> Cl
 
 /// <summary>The response to <see cref="AcceptClears"/>: the indexes of the clears that were not accepted.</summary>
 internal sealed record AcceptClearsReply(RequestId Id, ImmutableArray<int> Rejected) : Message, IConsensusResponse;
+
+/// <summary>A notice to a shard's publisher that the shard has a reader, and so needs prompt pages.</summary>
+internal sealed record ShardRead(LogShard Shard) : Message
+{
+    public const int Level = 10;
+
+    /// <summary>The least time between a node's notices, and the time for which one counts.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1), Lifetime = TimeSpan.FromSeconds(30);
+}

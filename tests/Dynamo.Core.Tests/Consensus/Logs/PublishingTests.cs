@@ -39,6 +39,27 @@ public class PublishingTests
             log.Entries().Select(Show).Order(StringComparer.Ordinal));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_reader_or_a_drain_ends_the_long_wait_of_an_unread_shard(bool drains)
+    {
+        _log.Publish(X, "1");
+        _c.Run(3);
+        _log.Put(Item("a"), "1");
+        _c.Run(0.1);
+        _log.Put(Item("b"), "1");
+        _log.Publish(Y, "1");
+        var (end, start) = (_log.Extent().Ends[0].Page, _c.Cluster.Now);
+
+        if (drains) _log.Drain();
+        else _log.Read(0);
+        _c.Run(0.02);
+
+        Assert.Equal(end + 1, _log.Extent().Ends[0].Page);
+        Assert.InRange((_c.Cluster.Now - start).TotalMilliseconds, 0, 100);
+    }
+
     [Fact]
     public void A_read_stops_at_about_a_megabyte()
     {
