@@ -53,7 +53,7 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
     }
 
     /// <summary>Returns whether a call to a voter is in flight.</summary>
-    public bool IsCalling(NodeId voter) => _calls.Exists(call => call.IsCalling(voter));
+    public virtual bool IsCalling(NodeId voter) => _calls.Exists(call => call.IsCalling(voter));
 
     /// <summary>Starts a call that fails at the request's deadline.</summary>
     public void Call(Key key, ConsistentOperation call, Action<CallResult> then) => Call(key, call, RequestDeadline, then);
@@ -102,7 +102,7 @@ internal abstract class InFlightCalls(CoordinatingNode node, RequestOrigin origi
         foreach (var call in _calls.ToArray()) call.OnView(view);
     }
 
-    public void OnDisconnected(NodeId voter, Instant now, Effects effects)
+    public virtual void OnDisconnected(NodeId voter, Instant now, Effects effects)
     {
         BeginStep(now, effects);
         foreach (var call in _calls.ToArray()) call.OnDisconnected(voter);

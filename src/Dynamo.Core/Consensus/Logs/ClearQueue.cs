@@ -20,9 +20,9 @@ internal sealed class ClearQueue(ConsensusNode node) : ConsensusTask(node)
         _requests.Add((publisher, request));
         _keys += request.Keys.Length;
 
-        // A key without a ballot is busy, or was announced again, and its own round should not wait.
+        // A key that needs its own round should not wait for this one.
         var mayWait = !request.IsUrgent && _keys < KeysPerRound && Node.Now >= _startedAt
-            && request.Keys.All(key => Node.ChosenBallots.Contains(key.Key));
+            && request.Keys.All(key => Node.ChosenBallots.Contains(key.Key) && Node.Unpublished.FitsBatch(key.Key));
         if (mayWait && Node.Now < _startedAt + Interval) WakeAt(_startedAt + Interval);
         else OnTimer();
     }

@@ -49,7 +49,8 @@ internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, Cle
     {
         var key = published.Key;
         if (_attempts.ContainsKey(published) || Node.Quarantine.Contains(key) || Node.Groups.Find(key) is not { } group
-            || group.Proposer.IsBusyWith(key) || Node.ChosenBallots.Take(key) is not { } chosen
+            || group.Proposer.IsBusyWith(key) || !Node.Unpublished.FitsBatch(key)
+            || Node.ChosenBallots.Take(key) is not { } chosen
             || !group.VotesIn(chosen.Epoch) || chosen.Round > Ballot.HighRound) return;
 
         var attempt = new Attempt(new ClearAccept(published, chosen), group.Configuration);
@@ -68,7 +69,11 @@ internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, Cle
 
     private void FinishIfDecided()
     {
-        if (_attempts.Values.All(static attempt => attempt.IsDecided)) Finish();
+        // After a rejection, a key needs a voter that may be frozen, and the other keys should not wait for it long.
+        var open = _attempts.Values.Where(static attempt => !attempt.IsDecided).ToList();
+        if (open.Count == 0) Finish();
+        else if (open.TrueForAll(static attempt => attempt.HasRejection))
+            WakeBy(Node.Now + Node.HedgeDelay(open[0].Configuration));
     }
 
     private void Finish()
@@ -87,6 +92,10 @@ internal sealed class ClearRound(ConsensusNode node, List<(NodeId Publisher, Cle
         private VoteCount _votes = new(configuration);
 
         public ClearAccept Accept => accept;
+
+        public GroupConfiguration Configuration { get; } = configuration;
+
+        public bool HasRejection => _votes.HasRejection;
 
         public bool IsChosen => _votes.HasMajority;
 

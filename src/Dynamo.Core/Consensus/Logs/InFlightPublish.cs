@@ -14,9 +14,6 @@ namespace Dynamo.Core;
 internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origin, ShardPublisher publisher)
     : InFlightCalls(node, origin, "publish", timeout: null)
 {
-    // A voter rewrites all rows of a batch in one step.
-    private const int MaxBatchedBytes = 32 << 10;
-
     private readonly Dictionary<NodeId, List<PublishedKey>> _batches = [];
     private readonly List<(Announced Key, ImmutableArray<CapturedChange> Changes)> _read = [];
     private readonly Dictionary<Key, SpillReader> _spilled = [];
@@ -60,6 +57,14 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     {
         base.OnMessage(from, message, now, effects);
         if (message is ClearChangesReply reply) EndBatch(from, reply);
+    }
+
+    public override bool IsCalling(NodeId voter) => _batches.ContainsKey(voter) || base.IsCalling(voter);
+
+    public override void OnDisconnected(NodeId voter, Instant now, Effects effects)
+    {
+        base.OnDisconnected(voter, now, effects);
+        EndBatch(voter, reply: null);
     }
 
     protected override void Begin()
@@ -257,7 +262,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     }
 
     private bool MayBatch(Announced key) => Node.View!.FormatLevel >= ClearChanges.Level
-        && key.Changes is { IsUrgent: false, Bytes: <= MaxBatchedBytes } && !_spilled.ContainsKey(key.Key)
+        && key.Changes is { IsUrgent: false, Bytes: <= ClearChanges.MaxRowBytes } && !_spilled.ContainsKey(key.Key)
         && Node.View.IsReachable(key.From) && !Node.Voters.IsAvoided(key.From, Now);
 
     // A round for each key would add to the load that makes a batch slow, so the timeout follows that of calls.

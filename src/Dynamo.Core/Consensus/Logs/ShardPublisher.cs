@@ -19,7 +19,7 @@ internal sealed class ShardPublisher(LogShard shard)
     private const int MaxQueuedKeys = 100_000, MaxClearsInFlight = 2 * MaxKeysPerPage;
 
     // A longer queue keeps no images, which bounds its memory.
-    private const int MaxFreshKeys = 4 * MaxKeysPerPage;
+    private const int MaxFreshBytes = LogPage.MaxBytes;
 
     // Pauses may add up to this much lag, and to a tenth of the time in the long run.
     private const int PauseShare = 10;
@@ -31,6 +31,7 @@ internal sealed class ShardPublisher(LogShard shard)
     // The versions up to which keys are being cleared, or have been.
     private readonly Dictionary<Key, (long Version, ClearState State)> _clears = [];
     private int _clearsInFlight;
+    private long _freshBytes;
     private bool _isUrgent, _hasUrgentKey, _tookUrgentKey;
     private Instant _lastPageAt, _nextPageAt, _promptPageAt, _retryAt, _pausesRepaidAt;
     private Instant? _readUntil;
@@ -76,10 +77,11 @@ internal sealed class ShardPublisher(LogShard shard)
             _order.Enqueue(key.Key);
         }
 
-        if (_queued.Count >= MaxFreshKeys) key = key with { Changes = key.Changes with { Fresh = null } };
-
         // The first announcer has proposed the change, and can clear it without a prepare.
-        if (known is null || key.Changes.Version > known.Changes.Version) _queued[key.Key] = key;
+        if (known is not null && key.Changes.Version <= known.Changes.Version) return;
+        if (_freshBytes >= MaxFreshBytes) key = key with { Changes = key.Changes with { Fresh = null } };
+        _freshBytes += key.FreshBytes - (known?.FreshBytes ?? 0);
+        _queued[key.Key] = key;
     }
 
     /// <summary>Removes and returns the keys for the next page.</summary>
@@ -91,6 +93,7 @@ internal sealed class ShardPublisher(LogShard shard)
             _queued.Remove(next, out var key);
             keys.Add(key!);
             bytes += key!.Changes.Bytes;
+            _freshBytes -= key.FreshBytes;
         }
 
         _isUrgent = _queued.Count > 0;
@@ -169,4 +172,7 @@ internal sealed class ShardPublisher(LogShard shard)
 internal sealed record Announced(PublishChanges Changes, NodeId From)
 {
     public Key Key => Changes.Key;
+
+    /// <summary>An estimate of the memory that the announced record takes.</summary>
+    public long FreshBytes => Changes.Fresh is { } fresh ? 512 + fresh.Chosen.BodyBytes : 0;
 }

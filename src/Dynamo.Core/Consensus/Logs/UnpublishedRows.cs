@@ -60,6 +60,9 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
     /// <summary>Returns whether this voter's row is known to have a pending change.</summary>
     public bool Contains(Key key) => _rows.ContainsKey(key);
 
+    /// <summary>Returns whether this voter's row has a pending change, and is small enough for a batch.</summary>
+    public bool FitsBatch(Key key) => _rows.TryGetValue(key, out var entry) && entry.Bytes <= ClearChanges.MaxRowBytes;
+
     /// <inheritdoc cref="ShardBacklog.IsFull"/>
     public bool IsFull(Key key, LogId log) =>
         _shards.TryGetValue(LogShard.Of(key, log), out var backlog) && backlog.IsFull(Node.Now);
@@ -83,6 +86,7 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
             {
                 known.Changes = ChangeCapture.Announce(key, record, oldest.Log)!;
                 known.SpillPrefix = spillPrefix;
+                known.Bytes = record.EstimatedSize;
                 return;
             }
 
@@ -97,8 +101,9 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         var shard = LogShard.Of(key, oldest.Log);
         if (!_shards.TryGetValue(shard, out var backlog)) _shards.Add(shard, backlog = new(shard, Node.Settings));
         backlog.Rows++;
-        _rows.Add(key, new Entry(group, backlog, oldest.Version, record.EstimatedSize, since)
+        _rows.Add(key, new Entry(group, backlog, oldest.Version, since)
         {
+            Bytes = record.EstimatedSize,
             SpillPrefix = spillPrefix,
             Changes = ChangeCapture.Announce(key, record, oldest.Log)!,
             DueAt = Node.Now + (PhaseTimeout(group, record.EstimatedSize) * (2 + Math.Max(0, group.VoterIndex))),
@@ -188,9 +193,10 @@ internal sealed class UnpublishedRows(ConsensusNode node) : ConsensusTask(node)
         entry.DueAt = Node.Now + Node.Jitter(PhaseTimeout(entry.Group, entry.Bytes) * phases);
     }
 
-    private sealed record Entry(
-        ConsensusGroup Group, ShardBacklog Backlog, long OldestVersion, long Bytes, Instant Since)
+    private sealed record Entry(ConsensusGroup Group, ShardBacklog Backlog, long OldestVersion, Instant Since)
     {
+        public required long Bytes { get; set; }
+
         public required PublishChanges Changes { get; set; }
 
         public required Instant DueAt { get; set; }

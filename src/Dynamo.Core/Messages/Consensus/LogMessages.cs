@@ -37,6 +37,9 @@ internal sealed record ClearChanges(RequestId Id, ImmutableArray<PublishedKey> K
     : Message
 {
     public const int Level = 10;
+
+    /// <summary>The size of the largest row in a batch, all of whose rows a voter rewrites in one step.</summary>
+    public const int MaxRowBytes = 32 << 10;
 }
 
 /// <summary>The response to <see cref="ClearChanges"/>: the indexes of the keys that need their own round.</summary>

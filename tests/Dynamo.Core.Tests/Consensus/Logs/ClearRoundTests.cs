@@ -112,6 +112,32 @@ public sealed class ClearRoundTests
     }
 
     [Fact]
+    public void A_batch_ends_when_its_voter_disconnects()
+    {
+        var announcer = _c.Cluster.Nodes.First(node => node != _log.Publisher);
+        _log.Drop(static (_, message) => message is ClearChanges);
+        Put(announcer, "1");
+        _c.Run(0.1);
+
+        _c.Cluster.Deliver(_log.Publisher, _log.Publisher, new PeerDisconnected(announcer));
+        _c.Run(0.1);
+
+        Assert.False(_log.HasPendingChanges());
+    }
+
+    [Fact]
+    public void A_large_row_with_a_small_change_is_not_batched()
+    {
+        var batches = _log.Drop(static (_, message) => message is AcceptClears);
+        var capture = new Capture(_log.Log) { Note = new Value { Body = new byte[1] } };
+        _c.Expect<Stored>(_log.Write(X, new string('x', 100_000)) with { Capture = capture });
+        _c.Run(0.1);
+
+        Assert.Empty(batches);
+        Assert.False(_log.HasPendingChanges());
+    }
+
+    [Fact]
     public void A_drain_does_not_wait_for_a_batch()
     {
         _log.Drop(static (_, message) => message is ClearChanges);
