@@ -16,7 +16,8 @@ internal static partial class PeersTablesScenario
     public const string Name = "peers-tables";
 
     private const string Plain = "plain-table", Full = "full-table", Cores = "cores";
-    private const int DefaultItems = 20_000, InFlight = 64, SlaRate = 500;
+    private const int DefaultItems = 20_000, InFlight = 64, SlaRate = 500, LowRate = 60;
+    private const string LoopbackPackets = "/sys/class/net/lo/statistics/tx_packets";
 
     private static readonly TableWorkload[] Tables =
         [new(hasStream: false) { Name = Plain }, new(hasStream: true) { Name = Full, HasFeatures = true }];
@@ -58,6 +59,13 @@ internal static partial class PeersTablesScenario
 
                 foreach (var subject in Rotation.Of(subjects, env.Turns))
                     yield return await subject.Paced(table, env.Seconds);
+            }
+
+            if (!File.Exists(LoopbackPackets)) yield break;
+            foreach (var subject in Rotation.Of(subjects, env.Turns))
+            {
+                yield return await subject.Packets(new(hasStream: false) { Name = "no-stream" }, env.Seconds);
+                yield return await subject.Packets(new(hasStream: true) { Name = "only-stream" }, env.Seconds);
             }
         }
         finally
@@ -111,6 +119,32 @@ internal static partial class PeersTablesScenario
             var cores = (Fleet.Processor - cpu) / time;
             await Fleet.WhenIdle(cancel);
             return record.ToSample(SampleName($"{table.Name} paced", store.Name)).With((Cores, cores));
+        }
+
+        // The counter includes the client's packets, and the idle traffic of all clusters, which is subtracted.
+        public async Task<Sample> Packets(TableWorkload table, int seconds)
+        {
+            var (record, time, puts) = (new EventRecord(), TimeSpan.FromSeconds(seconds), 0);
+            await table.Create(Calls, LowRate * seconds);
+            await Task.Delay(TimeSpan.FromSeconds(2), cancel);
+            await Fleet.WhenIdle(cancel);
+            var idle = await Count(() => Task.Delay(time, cancel));
+            var loaded = await Count(() => Loop.Open(LowRate, Task.Delay(time, cancel), (i, due) =>
+            {
+                puts++;
+                return record.Add(RequestOutcome.Of(() => table.Send(Calls, Calls.AnyNode, i, isGet: false), due));
+            }));
+            return record.ToSample(SampleName($"{table.Name} packets", store.Name))
+                .With(("packets_per_put", (loaded - idle) / puts), ("idle_packets_per_s", idle / seconds));
+
+            static async Task<double> Count(Func<Task> work)
+            {
+                var before = Sent();
+                await work();
+                return Sent() - before;
+            }
+
+            static long Sent() => long.Parse(File.ReadAllText(LoopbackPackets), CultureInfo.InvariantCulture);
         }
 
         public ValueTask DisposeAsync()
