@@ -34,7 +34,9 @@ public sealed class TableStatusTests
             await catalog.AddToArchive(Table(name) with { Archived = backup });
         }
 
-        var value = new Value { Body = new byte[500] };
+        var incompressible = new byte[500];
+        new Random(1).NextBytes(incompressible);
+        var value = new Value { Body = incompressible };
         var key = Key.OfSorted(TableType.Name, Table("orders").Id, "p", "");
         Assert.IsType<Stored>(await node.Execute(new ConsistentWriteRequest(key, value, WriteCondition.None, new())
         {

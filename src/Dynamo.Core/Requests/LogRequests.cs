@@ -57,7 +57,7 @@ internal sealed record TrimLogRequest(string Bucket, LogId Log, ImmutableArray<L
 
 /// <summary>A boundary between the pages of a shard.</summary>
 /// <param name="Page">The number of pages before it, which is the number of the page after it.</param>
-/// <param name="Bytes">The total size of the pages before it.</param>
+/// <param name="Bytes">The total stored size of the pages before it.</param>
 internal readonly record struct LogOffset(long Page, long Bytes);
 
 /// <summary>The retained pages of each shard of a log.</summary>
@@ -74,7 +74,7 @@ internal sealed record LogExtent(
 
     public override string Sentence => $"{Ends.Length} shards.";
 
-    /// <summary>The size of the retained pages.</summary>
+    /// <summary>The stored size of the retained pages.</summary>
     public long Bytes => Ends.Sum(static end => end.Bytes) - Starts.Sum(static start => start.Bytes);
 
     public bool Equals(LogExtent? other) => other is not null && Starts.SequenceEqual(other.Starts)
@@ -125,7 +125,7 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
         return format != Format || from.Failed ? null : new LogPage(time, entries.MoveToImmutable());
     }
 
-    /// <summary>Returns the stored form: format (1), time, the list of changes, and the key name of each.</summary>
+    /// <summary>Returns the plain form: format (1), time, the list of changes, and the key name of each.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
         var to = new WireWriter((int)Entries.Sum(static entry => entry.Name.Length + entry.Change.Bytes + 64));
@@ -135,6 +135,13 @@ internal sealed record LogPage(long Time, ImmutableArray<LogEntry> Entries)
         foreach (var entry in Entries) to.Bytes(entry.Name.Span);
         return to.WrittenMemory;
     }
+
+    /// <summary>Returns the form in which a bucket's log stores the page at a protocol level.</summary>
+    public ReadOnlyMemory<byte> ToStored(string bucket, int level) =>
+        PageCompression.AppliesTo(bucket, level) ? PageCompression.Compress(Encode()) : Encode();
+
+    /// <summary>Decodes the result of <see cref="ToStored"/>, or returns null if it is malformed.</summary>
+    public static LogPage? FromStored(ReadOnlyMemory<byte> stored) => Decode(PageCompression.Decompress(stored));
 
     public bool Equals(LogPage? other) =>
         other is not null && Time == other.Time && Entries.SequenceEqual(other.Entries);

@@ -70,7 +70,8 @@ internal sealed class InFlightLogRead(CoordinatingNode node, RequestOrigin origi
         var first = request.Page + _pages.Count;
         ForEach(bodies.Length, (i, done) => Read(ShardAt(request.Shard).PageKey(first + i), record =>
         {
-            if (record.Siblings is [{ Value: { } value }]) bodies[i] = value.Body;
+            // The response is not compressed, so its limit applies to the plain size.
+            if (record.Siblings is [{ Value: { } value }]) bodies[i] = PageCompression.Decompress(value.Body);
             done();
         }), () =>
         {

@@ -156,11 +156,11 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
         }
 
         var page = ComposePage();
-        var create = new ConsistentOperation(
-            OperationKind.Swap, WriteCondition.Absent, Value: new Value { Body = page.Encode() });
+        var value = new Value { Body = page.ToStored(Shard.Bucket, Node.View!.FormatLevel) };
+        var create = new ConsistentOperation(OperationKind.Swap, WriteCondition.Absent, Value: value);
 
         // Another proposer would have to receive the page, and return it.
-        CallAt(Node.Self, Shard.PageKey(_head.End.Page), create, result => OnPageStored(result, page, create.Value!));
+        CallAt(Node.Self, Shard.PageKey(_head.End.Page), create, result => OnPageStored(result, page, value));
     }
 
     private LogPage ComposePage()
@@ -193,7 +193,7 @@ internal sealed class InFlightPublish(CoordinatingNode node, RequestOrigin origi
     private void OnPageStored(CallResult result, LogPage own, Value encoded)
     {
         if (result.Record.Siblings is not [{ Value.Body: var stored }]
-            || (stored.Span.SequenceEqual(encoded.Body.Span) ? own : LogPage.Decode(stored)) is not { } page)
+            || (stored.Span.SequenceEqual(encoded.Body.Span) ? own : LogPage.FromStored(stored)) is not { } page)
         {
             Fail();
             return;
