@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using Amazon.Runtime;
@@ -11,8 +12,7 @@ namespace Dynamo.Cli.Tests;
 [Trait("Speed", "Slow")]
 public sealed class FullDiskTests : TableCopyFixture
 {
-    private const int Items = 3, MaxWrites = 1500;
-    private static readonly string Padding = new('x', 100_000);
+    private const int Items = 3, MaxWrites = 1500, PaddingBytes = 100_000;
     private readonly List<string> _mounts = [];
     private readonly string[] _acknowledged = new string[Items];
     private int _writes;
@@ -75,7 +75,8 @@ public sealed class FullDiskTests : TableCopyFixture
         var write = _writes++;
         var item = KeyOf(number ?? write % Items);
         item["state"] = new($"{write}");
-        item["padding"] = new(Padding);
+        // History is compressed, so only random bytes fill the disk.
+        item["padding"] = new() { B = new MemoryStream(RandomNumberGenerator.GetBytes(PaddingBytes)) };
         try
         {
             await sdk.PutItemAsync(Orders, item);
