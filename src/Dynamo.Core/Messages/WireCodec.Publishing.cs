@@ -44,9 +44,9 @@ public static partial class WireCodec
                 Page(to, m.Rejected, to.Count);
                 break;
             case ShardRead m:
-                to.Bytes(TypedBucket.Utf8(m.Shard.Bucket));
-                RecordCodec.Write(to, m.Shard.Log);
-                to.Count(m.Shard.Index);
+                to.Bytes(TypedBucket.Utf8(m.Bucket));
+                RecordCodec.Write(to, m.Log);
+                to.Count(m.Shard);
                 break;
             default:
                 WriteGroupMessage(to, message);
@@ -65,7 +65,7 @@ public static partial class WireCodec
             Page(ref from, static (ref WireReader from) => new ClearAccept(Published(ref from), ReadBallot(ref from)))),
         MessageTag.AcceptClearsReply => new AcceptClearsReply(Id(ref from), ReadIndexes(ref from)),
         MessageTag.ShardRead => new ShardRead(
-            new LogShard(from.Bucket()?.Text ?? "", RecordCodec.ReadLog(ref from), from.Count(LogId.MaxShards))),
+            from.Bucket()?.Text ?? "", RecordCodec.ReadLog(ref from), from.Count(LogId.MaxShards)),
         _ => null,
     };
 

@@ -28,7 +28,7 @@ internal static class AnyLog
             Fresh = r.Chance(0.5) ? new FreshChanges(PendingRecord(r), Number(r)) : null,
         };
 
-    public static ShardRead ReaderNotice(Prng r) => new(new LogShard(Bucket(r), Log(r), r.Below(LogId.MaxShards)));
+    public static ShardRead ReaderNotice(Prng r) => new(Bucket(r), Log(r), r.Below(LogId.MaxShards));
 
     public static PublishedKey Published(Prng r) => new(AnyTransaction.SortedKey(r), Log(r), Number(r));
 

@@ -47,13 +47,14 @@ internal sealed class Publishers(CoordinatingNode node)
             || (_readerReportedAt.TryGetValue(shard, out var last) && now - last < ShardRead.Interval)) return;
         if (_readerReportedAt.Count >= MaxRemembered) _readerReportedAt.Clear();
         _readerReportedAt[shard] = now;
-        effects.Send(shard.PublisherIn(node.View, owner => node.Voters.IsAvoided(owner, now)), new ShardRead(shard));
+        var publisher = shard.PublisherIn(node.View, owner => node.Voters.IsAvoided(owner, now));
+        effects.Send(publisher, new ShardRead(shard.Bucket, shard.Log, shard.Index));
     }
 
     /// <summary>Notes a reader. Returns the shard's request in flight, as <see cref="OnAnnounced"/> does.</summary>
     public InFlightPublish? OnRead(ShardRead read, Instant now)
     {
-        if (!_shards.TryGetValue(read.Shard, out var publisher)) return null;
+        if (!_shards.TryGetValue(new LogShard(read.Bucket, read.Log, read.Shard), out var publisher)) return null;
         publisher.OnRead(now);
         publisher.Current?.OnQueued();
         return publisher.Current;

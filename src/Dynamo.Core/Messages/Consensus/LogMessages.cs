@@ -55,7 +55,7 @@ internal sealed record AcceptClears(RequestId Id, ImmutableArray<ClearAccept> Cl
 internal sealed record AcceptClearsReply(RequestId Id, ImmutableArray<int> Rejected) : Message, IConsensusResponse;
 
 /// <summary>A notice to a shard's publisher that the shard has a reader, and so needs prompt pages.</summary>
-internal sealed record ShardRead(LogShard Shard) : Message
+internal sealed record ShardRead(string Bucket, LogId Log, int Shard) : Message
 {
     public const int Level = 10;
 
