@@ -107,6 +107,9 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
         while (await service.Catalog.Read(key).ConfigureAwait(false) is { IsDeleting: false } target
             && target.Transfer?.Name == name)
         {
+            // The export has ended, so nothing needs its hold. Once the job is removed, a retry could not find it.
+            if (target is { Archived: not null, Filling: { } job })
+                await CopySource.Release(service.Catalog, job).ConfigureAwait(false);
             await service.Catalog.TryChange(target, current => current switch
             {
                 { Transfer: null } or { IsDeleting: true } => current,
@@ -115,8 +118,6 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
                 _ when keepsTable => current with { Filling = null, Transfer = null },
                 _ => current with { IsDeleting = true },
             }).ConfigureAwait(false);
-            if (target is { Archived: not null, Filling: { } job })
-                await CopySource.Release(service.Catalog, job).ConfigureAwait(false);
         }
     }
 }
