@@ -28,7 +28,9 @@ internal sealed class Checkpointer : IDisposable
     private readonly SqliteOptions _options;
     private readonly AutoResetEvent _wake = new(false);
     private readonly Thread _thread;
+    private readonly Lock _checkpointing = new();
     private Connection? _connection;
+    private long _pagesSinceCatchUp;
     private int _pages;
     private long _pausedUntil;
     private volatile bool _closing, _running, _writerMayFinish;
@@ -52,6 +54,7 @@ internal sealed class Checkpointer : IDisposable
     public void Wrote(int pages)
     {
         _pages += pages;
+        _pagesSinceCatchUp += pages;
         if (_running || _closing || _pages < PagesPerCheckpoint) return;
         // Large values can fill the log during a pause, so a full log ends the pause.
         if (_pages < _options.CheckpointPages && Stopwatch.GetTimestamp() < _pausedUntil) return;
@@ -66,6 +69,17 @@ internal sealed class Checkpointer : IDisposable
         if (!_writerMayFinish) return;
         _writerMayFinish = false;
         connection.TryCheckpoint();
+    }
+
+    /// <summary>Checkpoints the whole log after each quarter of its limit. The writer calls it on a low disk.</summary>
+    /// <remarks>The log overshoots its limit while this thread lags, and could take the rest of the disk.</remarks>
+    public void CatchUp(WriterConnection connection)
+    {
+        if (_pagesSinceCatchUp < _options.CheckpointPages / 4) return;
+        _pagesSinceCatchUp = 0;
+
+        // SQLite would skip a checkpoint that overlaps another.
+        lock (_checkpointing) connection.TryCheckpoint();
     }
 
     /// <summary>Ends the thread. It may be called repeatedly.</summary>
@@ -106,6 +120,7 @@ internal sealed class Checkpointer : IDisposable
         {
             var connection = _connection ??= Open();
             _options.BeforeCheckpoint?.Invoke(connection.Handle);
+            using var exclusive = _checkpointing.EnterScope();
             for (var (round, done) = (0, 0); round < MaxRounds && !_closing; round++)
             {
                 var code = connection.Handle.Checkpoint(out var inLog, out var copied);

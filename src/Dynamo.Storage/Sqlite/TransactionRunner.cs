@@ -253,6 +253,7 @@ internal sealed class TransactionRunner : IDisposable
         {
             var connection = _connection ??= _connect();
             _checkpointer.Finish(connection);
+            if (_room >= DiskRoom.Short) _checkpointer.CatchUp(connection);
             before?.Invoke(connection.Handle);
             transaction(connection);
             // Before any write is acknowledged, so that the watermark covers every acknowledged write.
