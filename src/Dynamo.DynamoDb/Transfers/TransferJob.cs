@@ -62,6 +62,8 @@ internal sealed class TransferJob(DynamoDbService service) : Job("An export or i
                     + (code == ImportRun.InvalidItems ? "DescribeImport lists the first errors." : result.Message));
         }
 
+        // An incremental export may have crashed between collecting its changes and releasing their source.
+        if (record?.Since is { } source) await CopySource.Release(service.Catalog, source).ConfigureAwait(false);
         await Release(name, key, keepsTable: record?.Result!.KeepsTable == true).ConfigureAwait(false);
         if (record is { EndedAt: null })
             await _store.Write(record with { EndedAt = service.Time.GetUtcNow() }).ConfigureAwait(false);
