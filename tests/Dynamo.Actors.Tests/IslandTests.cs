@@ -105,7 +105,10 @@ public sealed class IslandTests
     {
         await using var cluster = LoopbackCluster.Of(3);
         await cluster.StartAll();
-        await UntilOneCluster(cluster, 3);
+
+        // Akka does not wait for a member that is still joining, so that one would not be in the way, and would stay.
+        var first = Cluster.Get(cluster[1].ActorSystem);
+        await Eventually(() => first.State.Members.Count(static member => member.Status == MemberStatus.Up) == 3);
         await cluster.Kill(3);
         var remove = new MembershipChange.Remove(LoopbackCluster.Name(3), new(cluster[1].Self, "", default));
         Assert.Equal("", await cluster[1].Stage(remove, force: true));
