@@ -68,8 +68,10 @@ internal sealed class LargeCluster : IDisposable
     /// <summary>Adds items directly to the stores, until there are as many as requested.</summary>
     public async Task<Sample> Fill(int total)
     {
-        // A clean stop would save state that does not cover the added rows.
-        await Task.WhenAll(Members.Select(_fleet.Kill));
+        // A clean stop would save a bucket's Merkle trees without the added rows. A table has none, and would be
+        // compared in full after a crash of all nodes, or if the stop interrupted its first comparison.
+        if (IsTable) await Settle();
+        await Task.WhenAll(Members.Select(node => IsTable ? _fleet.Stop(node) : _fleet.Kill(node)));
         var clock = Stopwatch.StartNew();
         using (var stores = new StoppedStores(Members.Select(_fleet.FolderOf)))
             await stores.Fill(NewItems(total - Items.Count), _env.Large.Partitions, _cancel);

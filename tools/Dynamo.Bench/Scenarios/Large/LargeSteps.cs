@@ -155,9 +155,14 @@ internal sealed class LargeSteps(BenchEnvironment env, NodeFleet fleet, LargeClu
         var (time, gained) = (clock.Elapsed, await cluster.LiveRows(node));
         if (gained <= 0) throw new BenchException("The new node has gained no item.");
         sample = sample.With(Speed(gained, time)).With(Costs(node, peers));
+
+        // The catalog's partition has two more voters from five nodes on. Partitions vary a little in size.
+        var extra = cluster is { IsTable: true, Members.Count: >= 5 }
+            ? 2.5 * cluster.Items.Count / env.Large.Partitions
+            : 0;
         await cluster.Until(
             async () => await Task.WhenAll(cluster.Members.Select(cluster.LiveRows)) is var rows
-                && rows.Min() >= 0 && rows.Sum() <= (long)Copies * (cluster.Items.Count + OtherRows),
+                && rows.Min() >= 0 && rows.Sum() - extra <= (long)Copies * (cluster.Items.Count + OtherRows),
             "former owners have not dropped their rows");
         return sample.With(("drop_seconds", (clock.Elapsed - time).TotalSeconds));
 
