@@ -27,6 +27,10 @@ public sealed class AcceptLossTests : IDisposable
         Assert.Equal(2, (await Run(cluster, "bucket-type", "accept-loss", "accounts")).ExitCode);
         var ordinary = await Run(cluster, "bucket-type", "accept-loss", "default", "--confirm");
         Assert.Equal((1, "default is not a consistent bucket type."), (ordinary.ExitCode, ordinary.Error.Trim()));
+        using var http = new HttpClient();
+        using var body = new StringContent("""{"type":"accounts"}""", null, "application/json");
+        using var wait = await http.PostAsync(new Uri(new Uri(cluster["node1"].Url), "admin/types/await-merge"), body);
+        Assert.Equal(409, (int)wait.StatusCode);
         await AssertClosedUntilAccepted(cluster, version);
     }
 
@@ -47,6 +51,26 @@ public sealed class AcceptLossTests : IDisposable
             Storage.RestoredFolder.Write(Path.Combine(saved, name), Path.Combine(data, name), wholeCluster: true);
         await using var restored = await Start(data);
         await AssertClosedUntilAccepted(restored, version);
+    }
+
+    [Theory]
+    [InlineData(204, 0)]
+    [InlineData(409, 1)]
+    public async Task The_command_waits_for_the_merge_without_accepting_a_further_loss(int lastStatus, int exitCode)
+    {
+        using var server = new ScriptedServer(
+            ScriptedServer.Response(503, "", "X-Dynamo-Merging-Partitions: 200"),
+            ScriptedServer.Response(503, "A member is unreachable."),
+            ScriptedServer.Response(503, "", "X-Dynamo-Merging-Partitions: 17"),
+            ScriptedServer.Response(lastStatus, ""));
+
+        var run = await server.Run("bucket-type", "accept-loss", "accounts", "--confirm");
+
+        Assert.Equal(exitCode, run.ExitCode);
+        Assert.Contains("Partitions left: 17", run.Error);
+        Assert.Equal(
+            Enumerable.Repeat("POST /admin/types/await-merge", 3).Prepend("POST /admin/types/accept-loss"),
+            server.Requests);
     }
 
     private static async Task AssertClosedUntilAccepted(EmbeddedCluster cluster, long version)

@@ -64,6 +64,18 @@ internal sealed class FakeNode : IAsyncDisposable
         return this;
     }
 
+    /// <summary>Returns 503 once for a method and target, and then the responses that have been set.</summary>
+    public void FailOnce(string methodAndTarget)
+    {
+        var later = _handlers[methodAndTarget];
+        _handlers[methodAndTarget] = response =>
+        {
+            _handlers[methodAndTarget] = later;
+            response.StatusCode = 503;
+            return Task.CompletedTask;
+        };
+    }
+
     /// <summary>Runs the tool against this node.</summary>
     public Task<ToolRun> Run(params string[] args) => ToolRun.Of([.. args, "--url", Url]);
 

@@ -152,6 +152,13 @@ public sealed class RepairTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_failed_poll_does_not_end_the_wait()
+    {
+        _two.FailOnce("GET /admin/repair");
+        Assert.Equal(0, (await _one.Run("repair")).ExitCode);
+    }
+
+    [Fact]
     public async Task A_node_that_is_down_is_exit_code_4()
     {
         _two.On("POST /admin/repair", 503, "node2 is down.\n");

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Dynamo.Cli.Backup;
 using Dynamo.Cli.Http;
 using Dynamo.Core;
+using Dynamo.Http;
 
 namespace Dynamo.Cli.Commands;
 
@@ -34,14 +35,16 @@ internal static class BucketTypeCommand
         Global indexes are backfilled again, and reject queries until 'dynamo status' shows that this has ended.
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
-        'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It is safe to repeat.
+        'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It waits until the members have merged their
+        rows, which takes longer the more they store. It is safe to interrupt and to repeat.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
 
         Exit codes:
           0  every partition of the type serves requests
-          1  the type is not consistent, or some partitions are still unavailable
+          1  the type is not consistent, or there has been a further loss during the merge
+          4  a member is down, or some partitions are still unavailable
         """;
 
     public static Command Create(Session session) =>
@@ -126,10 +129,29 @@ internal static class BucketTypeCommand
             var done = " serves requests on every partition" + (parse.GetValue(type) == TableType.Name
                 ? ". Global indexes reject queries while 'dynamo status' shows their backfill"
                 : "");
-            await Send(session, parse, node, "accept-loss", body, done, cancel);
+
+            // The merge can take hours. Repeating the first request could accept a later loss without confirmation.
+            var retry = new TransientRetry(TimeSpan.FromMinutes(1));
+            for (var left = await PartitionsLeft(node, "accept-loss", body, cancel); left is not null;)
+            {
+                await session.Terminal.Error.WriteLineAsync($"Merging the members' rows. Partitions left: {left}");
+                left = await retry.Try(attempt => PartitionsLeft(node, "await-merge", body, attempt), cancel);
+            }
+
+            await Report(session, parse, body, done);
             return ExitCode.Success;
         });
         return command;
+    }
+
+    // Returns the number of partitions that were still merging at the node's timeout, or null once all serve.
+    private static async Task<string?> PartitionsLeft(
+        NodeClient node, string verb, JsonObject body, CancellationToken cancel)
+    {
+        using var response = await node.PostUnchecked($"{Types}/{verb}", body, cancel);
+        if (response.Header(TypeEndpoints.MergingHeader) is { } left) return left;
+        await response.EnsureSuccess(cancel);
+        return null;
     }
 
     private static Command List(Session session)
@@ -192,6 +214,11 @@ internal static class BucketTypeCommand
         Session session, ParseResult parse, NodeClient node, string verb, JsonObject body, string done, CancellationToken cancel)
     {
         await node.Send(HttpMethod.Post, $"{Types}/{verb}", body, cancel);
+        await Report(session, parse, body, done);
+    }
+
+    private static async Task Report(Session session, ParseResult parse, JsonObject body, string done)
+    {
         if (session.WantsJson(parse)) session.Terminal.Json(body);
         else await session.Terminal.Text.WriteLineAsync((string)body["type"]! + done);
     }

@@ -234,6 +234,14 @@ internal sealed class NodeClient : IDisposable
         return await Send(request, cancel);
     }
 
+    /// <summary>Posts a JSON body. The status is not checked.</summary>
+    public async Task<HttpResponseMessage> PostUnchecked(string path, JsonNode body, CancellationToken cancel)
+    {
+        using var request = Request(HttpMethod.Post, path);
+        request.Content = Content(body);
+        return await Send(request, cancel);
+    }
+
     /// <summary>Reads a listing that the node streams as a sequence of JSON documents.</summary>
     public async IAsyncEnumerable<ListPage> Stream(
         string path, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancel)

@@ -7,6 +7,9 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
 
     // An unresponsive node must not hold up the other results.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    // A large node is polled for hours, so a single failed poll must not end the wait.
+    private static readonly TransientRetry Retry = new(TimeSpan.FromSeconds(3));
     private RepairStatusResponse? _initial;
     private RepairStatusResponse? _latest;
 
@@ -54,7 +57,7 @@ internal sealed class NodeRepair(MemberResponse member, MemberConnector members)
         while (!IsFinished)
         {
             await Task.Delay(PollInterval, cancel);
-            Update(await node.Json<RepairStatusResponse>("/admin/repair", cancel));
+            Update(await Retry.Try(attempt => node.Json<RepairStatusResponse>("/admin/repair", attempt), cancel));
             onProgress(this);
         }
 

@@ -30,7 +30,10 @@ internal sealed class InFlightAcceptLoss(CoordinatingNode node, RequestOrigin or
 
     private void Recover() => Effects.Send(
         Node.Self,
-        new AcceptLoss(Origin.Id, request.Type, Now < RequestDeadline ? (RequestDeadline - Now) * 0.9 : default));
+        new AcceptLoss(Origin.Id, request.Type, Now < RequestDeadline ? (RequestDeadline - Now) * 0.9 : default)
+        {
+            OnlyWaits = request.OnlyWaits,
+        });
 
     // Unlike a plain write, a compare-and-set that is delayed cannot replace the generation of a later loss.
     // It may outlast the request, so that the next one can continue from there however slow the disks are.

@@ -43,4 +43,5 @@ public enum WriteCondition
 /// </remarks>
 /// <param name="Type">The name of the type.</param>
 /// <param name="Timeout">The timeout, or null for the node's default.</param>
-internal sealed record AcceptLossRequest(string Type, TimeSpan? Timeout = null) : ClientRequest;
+/// <param name="OnlyWaits">Whether to fail with <see cref="BadRequest"/> instead of forcing a lost group.</param>
+internal sealed record AcceptLossRequest(string Type, TimeSpan? Timeout = null, bool OnlyWaits = false) : ClientRequest;

@@ -202,5 +202,8 @@ public sealed record NotReady(string Reason) : Outcome
     /// <summary>The kind of error, for a rejected change of bucket properties. It is not sent to other nodes.</summary>
     internal ErrorCode Code { get; init; } = ErrorCode.Unavailable;
 
+    /// <summary>The partitions that are still merging rows after an accepted loss. It is not sent either.</summary>
+    internal int MergingPartitions { get; init; }
+
     public override string Sentence => Reason;
 }

@@ -5,6 +5,9 @@ namespace Dynamo.Http;
 /// <summary>Bucket type endpoints: Riak's <c>/types/{type}/props</c>, and <c>/admin/types</c>.</summary>
 internal static class TypeEndpoints
 {
+    /// <summary>The number of partitions that have yet to serve after a loss has been accepted.</summary>
+    public const string MergingHeader = "X-Dynamo-Merging-Partitions";
+
     private const string Usage = "The body must be a JSON object of the form:\n{\"type\":\"name\",\"props\":{...bucket properties...}}";
 
     /// <summary>The error for setting the default type's properties through the Riak API.</summary>
@@ -45,7 +48,7 @@ internal static class TypeEndpoints
         });
     });
 
-    /// <summary>Handles POST /admin/types/create, update, activate and accept-loss.</summary>
+    /// <summary>Handles POST /admin/types/create, update, activate, accept-loss and await-merge.</summary>
     public static async Task Change(HttpRequestContext ctx)
     {
         if (await PropertiesEndpoint.ReadBody(ctx).ConfigureAwait(false) is not { } body) return;
@@ -69,7 +72,8 @@ internal static class TypeEndpoints
             "create" => Set(ctx, name, BucketProperties.Standard, update),
             _ when existing is null => HttpResponses.Text(ctx, 404, $"{name} is not an existing bucket type."),
             "update" => Set(ctx, name, existing.Properties, update),
-            "accept-loss" => AcceptLoss(ctx, existing),
+            "accept-loss" => AcceptLoss(ctx, existing, onlyWaits: false),
+            "await-merge" => AcceptLoss(ctx, existing, onlyWaits: true),
             // What remains is "activate", and the default type is always active.
             _ when name == TypedBucket.Default => HttpResponses.Success(ctx, "application/json"),
             _ => PropertiesEndpoint.Set(ctx, TypedBucket.ActivationOf(name), BucketProperties.Standard),
@@ -94,7 +98,7 @@ internal static class TypeEndpoints
             : HttpResponses.Failure(ctx, outcome)).ConfigureAwait(false);
     }
 
-    private static async Task AcceptLoss(HttpRequestContext ctx, BucketType type)
+    private static async Task AcceptLoss(HttpRequestContext ctx, BucketType type, bool onlyWaits)
     {
         if (!type.Properties.Consistent)
         {
@@ -108,8 +112,16 @@ internal static class TypeEndpoints
             return;
         }
 
-        var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout);
+        var request = new AcceptLossRequest(type.Name, timeout ?? AcceptLossTimeout, onlyWaits);
         var outcome = await ctx.Node.Execute(request).ConfigureAwait(false);
+        if (onlyWaits && outcome is BadRequest)
+        {
+            await HttpResponses.Text(ctx, 409, outcome.Message).ConfigureAwait(false);
+            return;
+        }
+
+        if (outcome is NotReady { MergingPartitions: > 0 and var merging })
+            ctx.Response.Headers[MergingHeader] = $"{merging}";
         if (outcome is Stored && type.Name == TableType.Name)
             outcome = ctx.Node.TableApi() is { } tables
                 ? await tables.RebuildIndexes().ConfigureAwait(false) ?? outcome

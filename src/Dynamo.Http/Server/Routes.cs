@@ -163,7 +163,7 @@ internal sealed class Routes(MinuteWindow window)
         ["admin", "tables"] => _tables,
         ["admin", "dynamodb"] => _tableCall,
         ["admin", "types"] => _types,
-        ["admin", "types", "create" or "update" or "activate" or "accept-loss"] => _typeChange,
+        ["admin", "types", "create" or "update" or "activate" or "accept-loss" or "await-merge"] => _typeChange,
         ["health", "live"] => _live,
         ["health", "ready"] => _ready,
         ["admin", "preflist", _, _] => _preflist,

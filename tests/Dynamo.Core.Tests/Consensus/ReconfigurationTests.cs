@@ -224,7 +224,7 @@ public sealed class ReconfigurationTests
         c.Restart(c.Owners[1], wipe: true);
         c.Run(30);
         var request = new AcceptLossRequest(ConsistentCluster.Type, NodeSettings.Standard.ReplicaTimeout);
-        Assert.IsType<NotReady>(c.Cluster.Execute(at, request));
+        Assert.Equal(0, Assert.IsType<NotReady>(c.Cluster.Execute(at, request)).MergingPartitions);
         Assert.False(c.ReportAt(at, partition)!.Configuration.IsForced);
 
         Assert.IsType<NotReady>(c.Cluster.Execute(at, request));
@@ -232,6 +232,25 @@ public sealed class ReconfigurationTests
         c.Run(10);
         Assert.IsType<Stored>(c.Cluster.Execute(at, request));
         Assert.Equal("survivor", c.Read(at));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Waiting_for_a_merge_reopens_no_lost_key_unless_a_planted_bug_repeats_the_acceptance(bool hasBug)
+    {
+        var c = new ConsistentCluster();
+        c.Put(c.Owners[0], "survivor");
+        c.Run(0.1);
+        c.Restart(c.Owners[0], wipe: true);
+        c.Restart(c.Owners[1], wipe: true);
+        c.Run(30);
+
+        var outcome = c.Cluster.Execute(c.Owners[0], new AcceptLossRequest(ConsistentCluster.Type, OnlyWaits: !hasBug));
+
+        c.Run(10);
+        Assert.IsType(hasBug ? typeof(Stored) : typeof(BadRequest), outcome);
+        Assert.Equal(hasBug, c.Cluster.Get(c.Owners[0], Alice).IsSuccess);
     }
 
     [Fact]
@@ -249,8 +268,9 @@ public sealed class ReconfigurationTests
         var forced = c.ReportAt(at, partition)!.Configuration;
         Assert.True(forced.IsForced);
 
-        Assert.IsType<NotReady>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
+        var again = Assert.IsType<NotReady>(c.Cluster.Execute(at, new AcceptLossRequest(ConsistentCluster.Type)));
 
+        Assert.Equal(c.Cluster.Ring.PartitionCount, again.MergingPartitions);
         Assert.Equal(forced, c.ReportAt(at, partition)!.Configuration);
         c.Cluster.Wire = static (_, _, _) => true;
         c.Settle();

@@ -26,6 +26,10 @@ internal sealed class LossRecovery(
     private bool _isGenerationServed;
     private int _firstPartition;
     private int _notServing;
+
+    // The groups that did not serve in the last complete survey; 0 if any of them had yet to be forced.
+    private int _merging;
+    private bool _hasFoundLoss;
     private int _timeouts;
 
     public static NotReady NotLoaded(NodeId self) =>
@@ -42,7 +46,10 @@ internal sealed class LossRecovery(
         else if (Node.Now >= _deadline)
         {
             unconfirmed[type.Name] = new LossFindings(_lostIn, RenewedBy: null, _renewal);
-            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request."));
+            Finish(new NotReady($"Some partitions of {type.Name} do not serve requests yet. Repeat the request.")
+            {
+                MergingPartitions = _merging,
+            });
         }
         else
         {
@@ -80,6 +87,11 @@ internal sealed class LossRecovery(
         {
             Finish(new Stored(ReadOnlyMemory<byte>.Empty, []));
         }
+        else if (request.OnlyWaits && _confirmed.Count > 0)
+        {
+            Finish(new BadRequest($"Some partitions of {type.Name} have a loss that has not been accepted. "
+                + "Run 'dynamo status' for the remedies."));
+        }
         else if (!MayForce() && _isGenerationServed)
         {
             unconfirmed[type.Name] = new LossFindings(_lostIn, request.Id);
@@ -91,6 +103,8 @@ internal sealed class LossRecovery(
                 foreach (var (partition, latest) in _confirmed.OrderBy(lost => lost.Key != _generationPartition))
                     Force(new PartitionId(partition), latest);
             _confirmed.Clear();
+            _merging = _hasFoundLoss ? 0 : _notServing;
+            _hasFoundLoss = false;
             _notServing = 0;
             WakeAt(Instant.Min(_deadline, Node.Now + Node.Settings.ReplicaTimeout));
         }
@@ -116,6 +130,7 @@ internal sealed class LossRecovery(
         // The members respond at different times, so a single survey may mistake a reconfiguration for a loss.
         if (_lostIn.GetValueOrDefault(partition, -1) == latest.Epoch) _confirmed[partition] = latest;
         _lostIn[partition] = latest.Epoch;
+        _hasFoundLoss = true;
     }
 
     // No reader may see a forced group and then the old generation, even if this node dies. If the generation's own

@@ -199,7 +199,7 @@ internal sealed record GroupSurveyReply(RequestId Id, ulong VoterId, ImmutableAr
     : Message, IConsensusResponse;
 
 /// <summary>A node-local request to restart a type's lost groups, answered by <see cref="ForwardReply"/>.</summary>
-internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining) : Message;
+internal sealed record AcceptLoss(RequestId Id, string Type, TimeSpan Remaining, bool OnlyWaits = false) : Message;
 
 /// <summary>A node-local report of a corrupt row. The key is null if the row was discarded.</summary>
 internal sealed record RowDamaged(PartitionId Partition, Key? Key) : Message;
