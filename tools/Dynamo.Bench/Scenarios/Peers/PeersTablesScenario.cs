@@ -62,7 +62,9 @@ internal static partial class PeersTablesScenario
             }
 
             if (!File.Exists(LoopbackPackets)) yield break;
-            foreach (var subject in Rotation.Of(subjects, env.Turns))
+
+            // A count does not depend on the machine's speed, so one turn is enough.
+            foreach (var subject in subjects)
             {
                 yield return await subject.Packets(new(hasStream: false) { Name = "no-stream" }, env.Seconds);
                 yield return await subject.Packets(new(hasStream: true) { Name = "only-stream" }, env.Seconds);
