@@ -36,7 +36,8 @@ internal static class BucketTypeCommand
 
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It waits until the members have merged their
-        rows, which takes longer the more they store. It is safe to interrupt and to repeat.
+        rows, which takes longer the more they store. If you interrupt it, run it again; that also accepts any loss
+        that has occurred since.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm

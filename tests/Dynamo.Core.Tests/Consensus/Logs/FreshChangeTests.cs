@@ -46,6 +46,31 @@ public sealed class FreshChangeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public void A_trimmed_page_does_not_count_as_seen_by_the_publisher_that_recreates_it(bool hasPlantedBug)
+    {
+        Announce(_log.Publisher, Write(Y, "1"));
+        var late = Write(X, "1");
+        Announce(Other, late);
+        _log.Trim(_log.Extent().Ends);
+        var (next, isRecreated) = (Write(Y, "2"), false);
+        _log.Drop((_, message) =>
+        {
+            isRecreated |= Writes(message, _log.FirstShard.PageKey(1));
+            return message is PublishChanges;
+        });
+        Announce(_log.Publisher, next);
+        Announce(_log.Publisher, Write(Y, "3"));
+
+        // The bug takes the recreated page as proof that the trimmed one lacked the change.
+        Announce(_log.Publisher, hasPlantedBug ? late with { Fresh = late.Fresh! with { FirstPage = 2 } } : late);
+
+        Assert.True(isRecreated);
+        Assert.Equal(hasPlantedBug ? "y:1>2 y:2>3 x:->1" : "y:1>2 y:2>3", _log.Text());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public void A_record_with_older_changes_is_read_again(bool hasPlantedBug)
     {
         var first = Write(X, "1");
