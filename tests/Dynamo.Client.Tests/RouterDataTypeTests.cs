@@ -25,6 +25,7 @@ public sealed class RouterDataTypeTests
     public void Data_type_requests_are_rejected_until_every_node_supports_them(int level, bool areSent)
     {
         var driver = new RouterDriver(needsConnections: true);
+        driver.Advance(new RouterSettings().Timeout, [.. driver.Preference]);
         ReportLevel(driver, level);
         driver.Request(new GetRequest(Cart, GetOptions.None), "get");
         driver.Request(Add(), "add");
@@ -33,6 +34,35 @@ public sealed class RouterDataTypeTests
             "Every node of the cluster must run a version that supports data types.",
                 Assert.IsType<NotReady>(o).Reason));
         Assert.Equal(areSent ? 0 : 2, driver.Completed.Count);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_first_requests_wait_for_the_level_of_a_starting_cluster(bool knowsRing)
+    {
+        var driver = new RouterDriver(needsConnections: true, knowsRing: knowsRing);
+        driver.Request(Add());
+        ReportLevel(driver, 0);
+        driver.Advance(RouterDriver.NodeTimeout * 2, [.. driver.Preference]);
+        Assert.Empty(driver.Sent);
+
+        ReportLevel(driver, DataTypes.Level);
+
+        Assert.Single(driver.Sent);
+        Assert.Empty(driver.Completed);
+    }
+
+    [Fact]
+    public void A_request_that_has_waited_for_the_level_in_vain_names_the_feature()
+    {
+        var driver = new RouterDriver(needsConnections: true);
+        driver.Request(Add());
+
+        driver.Advance(new RouterSettings().Timeout);
+
+        Assert.Empty(driver.Sent);
+        Assert.Contains("supports data types", Assert.IsType<NotReady>(driver.Completed["it"]).Reason);
     }
 
     [Fact]
@@ -90,6 +120,5 @@ public sealed class RouterDataTypeTests
             [.. driver.Founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];
         var reporter = driver.Founding.Members[0].Node;
         driver.Ring(new RingSnapshot(driver.Founding, 0, nodes, []) { Teller = reporter, FormatLevel = level }, reporter);
-        driver.Sent.Clear();
     }
 }

@@ -98,7 +98,11 @@ public sealed class RouterTtlTests
     {
         ImmutableArray<RingSnapshot.Node> nodes = [.. _founding.Members.Select(static m => new RingSnapshot.Node(m.Node, "", true))];
         var reporter = _founding.Members[0].Node;
-        _router.OnRing(reporter, new RingSnapshot(_founding, 0, nodes, []) { Teller = reporter, FormatLevel = level }, Now, _effects);
+        var snapshot = new RingSnapshot(_founding, 0, nodes, []) { Teller = reporter, FormatLevel = level };
+
+        // The level has lasted too long to be that of a starting node.
+        _router.OnRing(reporter, snapshot, Now + -new RouterSettings().Timeout, _effects);
+        _router.OnRing(reporter, snapshot, Now, _effects);
     }
 
     private List<string> TakeRejected()

@@ -41,13 +41,15 @@ internal sealed partial class RequestRouter
         WrongClusterError = null;
         _protocolLevel = Math.Max(_protocolLevel, snapshot.FormatLevel);
         _hasReportedLevel |= !snapshot.Teller.IsNone;
+        _levelDueAt = Instant.Min(_levelDueAt, now + _settings.Timeout);
+        _awaitsLevel = _protocolLevel == 0 && _settings.NeedsConnections && now < _levelDueAt;
         if (snapshot.MostValueBytes > 0) _maxValueBytes = snapshot.MostValueBytes;
         if (snapshot.Version == _nodes.Version && _nodes.ApplyReachability(snapshot, now, _settings.NodeTimeout)) _nextProbe = now;
         OnMessageFrom(from, now);
         _nodes.OnRing(from, now);
         _unansweredRefreshes = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
-        var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
+        var mayUpgrade = _awaitsLevel || (!snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest);
         // The sender may learn that a node has joined before it learns that node's address.
         var lacksAddress =
             snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });
@@ -55,7 +57,7 @@ internal sealed partial class RequestRouter
         _nextRefresh = now + (mayUpgrade || lacksAddress ? Shorter(FastRefreshInterval, interval) : interval);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
-            if (RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
+            if (!_awaitsLevel && RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
             else TryNext(routed, now, effects);
         }
     }
@@ -245,7 +247,7 @@ internal sealed partial class RequestRouter
     private bool TryCoordinateGet(
         GetRequest get, object caller, Instant now, Instant deadline, List<RouterEffect> effects)
     {
-        if (_nodes is null || now < _nodesCoordinateUntil) return false;
+        if (_nodes is null || now < _nodesCoordinateUntil || MustAwaitLevel(get)) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes.Count, ReplicationFactorOf(get.Key.Bucket))];
         list = list[.._nodes.PreferenceList(get.Key, list)];
         // With a single owner, letting it coordinate is just as fast.

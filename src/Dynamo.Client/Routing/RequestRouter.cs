@@ -37,6 +37,10 @@ internal sealed partial class RequestRouter
     private int _maxValueBytes = RecordCodec.MaxBodyBytes;
     private int _protocolLevel;
     private bool _hasReportedLevel;
+
+    // A starting node reports level 0, like one of the first release. Until this time, requests wait for a higher one.
+    private Instant _levelDueAt = Instant.Never;
+    private bool _awaitsLevel;
     private Instant _fallBackAt = Instant.Never;
 
     public RequestRouter(RouterSettings settings)
@@ -270,11 +274,13 @@ internal sealed partial class RequestRouter
             return new BadRequest($"No write condition has the number {(int)condition}.");
         if (FindRequest.Reject(request, rings: null) is { } invalid) return invalid;
         if (ValidateMultiKey(request) is { } rejection) return rejection;
-        if (RejectUnsupported(request) is { } unsupported) return unsupported;
+        if (!_awaitsLevel && RejectUnsupported(request) is { } unsupported) return unsupported;
         if (value is null) return null;
         if (value.Body.Length > _maxValueBytes) return new TooLarge($"The value has {value.Body.Length} bytes; at most {_maxValueBytes} are allowed.");
         return value.Validate() is { } error ? new BadRequest(error.Message) : null;
     }
+
+    private bool MustAwaitLevel(ClientRequest request) => _awaitsLevel && RejectUnsupported(request) is not null;
 
     // Rejects features above the cluster's protocol level, because an older node would drop the whole batch. Nodes
     // that are reached only over Akka.Remote do not report a level.
@@ -367,6 +373,7 @@ internal sealed partial class RequestRouter
     private bool TryNext(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
         if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsPinnedToNode(routed.Request)) return false;
+        if (MustAwaitLevel(routed.Request)) return false;
         Span<int> list = stackalloc int[Math.Min(_nodes!.Count, 32)];
         list = list[.._nodes.PreferenceList(routed.Key, list)];
         var first = routed.First.IsNone && routed.AttemptCount == 0 ? ChooseFirstNode(routed, list, now) : routed.First;
@@ -442,6 +449,7 @@ internal sealed partial class RequestRouter
         if (_nodes is null)
             return new NotReady($"No node sent the ring before the timeout, so the request was not sent.{ContactErrors}");
         if (WrongClusterError is not null && !routed.MayHaveExecuted) return new NotReady(WrongClusterError);
+        if (RejectUnsupported(routed.Request) is { } unsupported) return unsupported;
         var n = _nodes.Founding.TargetNVal;
         return routed.Request switch
         {
