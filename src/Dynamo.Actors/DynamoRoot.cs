@@ -22,7 +22,10 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     /// <param name="wiring">The services that the node's actors share.</param>
     /// <param name="actors">The source of <see cref="NodeWiring.Actors"/>, which this actor completes.</param>
     /// <param name="ready">Completed when the first cluster view has been published.</param>
-    public DynamoRoot(NodeWiring wiring, TaskCompletionSource<NodeActors> actors, TaskCompletionSource ready)
+    /// <param name="opened">Completed when the node accepts clients, or has failed to create its actors.</param>
+    public DynamoRoot(
+        NodeWiring wiring, TaskCompletionSource<NodeActors> actors, TaskCompletionSource ready,
+        TaskCompletionSource opened)
     {
         _wiring = wiring;
         _keys = new ClusterKeyFile(wiring);
@@ -35,21 +38,14 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
         {
             wiring.Watches.Open();
             actors.SetResult(StartActors(wiring, ready));
+            OpenForClients(wiring);
         }
         finally
         {
             // If an actor could not be created, the others must not wait forever.
             actors.TrySetCanceled();
+            opened.SetResult();
         }
-
-        // This actor stops when its work is done.
-        if (wiring.Options.Link is { } link)
-            Context.ActorOf(Props.Create(() => new ConfiguredLinkActor(wiring, link)), "link-maker");
-        var gateway = Start("client", () => new ClientGateway(wiring), servesRequests: true);
-        ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
-        var commands = Start(CommandActor.Name, () => new CommandActor(wiring), servesRequests: true);
-        ClusterClientReceptionist.Get(Context.System).RegisterService(commands);
-        ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
     }
 
     /// <summary>Assigns an actor on the request path to the dispatcher reserved for requests.</summary>
@@ -97,6 +93,18 @@ internal sealed class DynamoRoot : UntypedActor, IWithTimers
     // A log source contains an actor's path, which may be followed by "#uid" or a bracket.
     private static bool IsApplicationActor(string logSource) =>
         logSource.Split("/user/", 2) is [_, var path] && path.Split('/', '#', ')', ']')[0] != Name;
+
+    private static void OpenForClients(NodeWiring wiring)
+    {
+        // This actor stops when its work is done.
+        if (wiring.Options.Link is { } link)
+            Context.ActorOf(Props.Create(() => new ConfiguredLinkActor(wiring, link)), "link-maker");
+        var gateway = Start("client", () => new ClientGateway(wiring), servesRequests: true);
+        ClusterClientReceptionist.Get(Context.System).RegisterService(gateway);
+        var commands = Start(CommandActor.Name, () => new CommandActor(wiring), servesRequests: true);
+        ClusterClientReceptionist.Get(Context.System).RegisterService(commands);
+        ClientDoor.Of(Context.System).Open(gateway, wiring.Self, wiring.Settings.MaxValueBytes);
+    }
 
     private static NodeActors StartActors(NodeWiring wiring, TaskCompletionSource ready) => new(
         Peers: Start(PeerActor.Name, () => new PeerActor(wiring), servesRequests: true),

@@ -99,8 +99,10 @@ public sealed partial class DynamoSystem
         _ = system.WhenTerminated.ContinueWith(
             _ => wiring.Telemetry.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.ActorOf(Props.Create(() => new DynamoRoot(wiring, actors, ready)), DynamoRoot.Name);
+        var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        system.ActorOf(Props.Create(() => new DynamoRoot(wiring, actors, ready, opened)), DynamoRoot.Name);
         await ready.Task.ConfigureAwait(false);
+        await opened.Task.ConfigureAwait(false);
         if (RequestThreads.Of(system, ClientProtocol.Dispatcher) is { } threads) store.AnswerThrough(threads.Lend);
         var node = new DynamoSystem(system, wiring);
         wiring.Log(

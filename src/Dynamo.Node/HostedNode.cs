@@ -189,6 +189,7 @@ public sealed class HostedNode : IAsyncDisposable
             : DynamoDbServer.WithoutPort(port, options, _config.Node.Settings, region);
         _dynamoDb.Service.FreeDiskBytes = () => (_storage.Engine as IDiskReserve)?.MeasureHeadroom();
         ConnectActorsToHttp();
+        port.IsListening = true;
         Ended = Supervise(port);
     }
 

@@ -37,6 +37,9 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
         }
     }
 
+    /// <summary>Whether every API is listening. HTTP starts first, and its health check speaks for all.</summary>
+    public bool IsListening { get; set; }
+
     public TableMailbox? TableMailbox { get; init; }
     public ITableApi? TableApi { get; set; }
     public bool IsStopping => Shutdown is { HasBegun: true } || IsLeaving;
@@ -111,6 +114,10 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
         var reason = IsLeaving ? $"{Self} is leaving the cluster."
             : IsStopping ? $"{Self} is stopping; other nodes take requests."
             : WhyNotServing();
+
+        // Most features are rejected until a new node has stored the protocol level that it has negotiated.
+        if (reason.Length == 0 && (!IsListening || _node.View is { FormatLevel: 0, SpokenLevel: > 0 }))
+            reason = $"{Self} is starting, and will be ready in a few seconds.";
         if (reason.Length == 0 && WarmUp is { IsPending: true })
             reason = $"{Self} is warming up, and will be ready in a few seconds.";
         if (reason.Length == 0) Shutdown?.OnReportedReady();

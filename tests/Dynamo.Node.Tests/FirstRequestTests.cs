@@ -52,15 +52,18 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
         {
             await Task.WhenAll(Enumerable.Range(0, NodeCount).Select(i => Run($"start node{i}", async () =>
             {
+                var ports = FreePorts.Next(3);
+
                 // The long timeouts keep a lack of CPU from failing the test.
                 var config = NodeConfig.Load(null, [
                     $"dynamo.node.name=node{i}", $"dynamo.cluster.members=[{members}]", "dynamo.cluster.partitions=8",
                     $"dynamo.storage.folder={Path.Combine(directory.FullName, $"node{i}")}",
-                    "dynamo.http.port=0", "dynamo.dynamodb.port=0", $"dynamo.riak.port={FreePorts.Next(1)[0]}",
+                    $"dynamo.http.port={ports[0]}", $"dynamo.dynamodb.port={ports[1]}", $"dynamo.riak.port={ports[2]}",
                     "dynamo.requests.timeout=1m", "akka.cluster.failure-detector.acceptable-heartbeat-pause=10m"]);
+                var ready = ConnectWhenReady(ports[0], [ports[1], ports[2]]);
                 var node = await HostedNode.StartAsync(config, logged => log.Enqueue($"node{i}: {logged.Sentence}"));
                 nodes.Enqueue(node);
-                await WhenServed($"{node.Url}/health/ready");
+                await ready;
                 await WhenServed(node.DynamoDbUrl);
             })));
 
@@ -92,6 +95,17 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
                 log.Enqueue($"FAILED {step}: {fault.Message}");
                 throw;
             }
+        }
+    }
+
+    // Like a load balancer, this polls while the node is still starting.
+    private static async Task ConnectWhenReady(int http, int[] others)
+    {
+        await WhenServed($"http://127.0.0.1:{http}/health/ready");
+        foreach (var port in others)
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync(IPAddress.Loopback, port);
         }
     }
 
@@ -185,8 +199,14 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
 
     private static Task WhenServed(string url, string text = "") => Eventually($"{url} returns 200 {text}", async () =>
     {
-        using var response = await TableNode.Http.GetAsync(new Uri(url));
-        return response.IsSuccessStatusCode && (await response.Content.ReadAsStringAsync()).Contains(text);
+        try
+        {
+            return (await TableNode.Http.GetStringAsync(new Uri(url))).Contains(text);
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
     });
 }
 

@@ -16,7 +16,7 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
     /// <summary>The endpoint of each node that serves the DynamoDB API, by name.</summary>
     public IReadOnlyDictionary<string, Uri> DynamoDb { get; init; } = new Dictionary<string, Uri>();
 
-    /// <summary>Whether those endpoints must be healthy, as opposed to just responding.</summary>
+    /// <summary>Whether the nodes must be healthy, as opposed to just responding.</summary>
     /// <remarks>An existing cluster may have a member elsewhere that keeps the protocol level too low.</remarks>
     public bool IsNewCluster { get; init; }
 
@@ -48,7 +48,9 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
             var reached = cluster.Members.Where(static member => member.Reachable).Select(static member => member.Name);
             List<string> unreachable = [.. nodes.Select(static node => node.Name).Except(newcomers).Except(reached).Except(JoiningOrLeaving(cluster))];
             if (unreachable.Count > 0) return $"cannot reach {string.Join(" and ", unreachable)} yet";
-            return DynamoDb.TryGetValue(nodes[index].Name, out var url) ? await CheckDynamoDb(url, cancel) : null;
+            return await (DynamoDb.TryGetValue(nodes[index].Name, out var url)
+                ? CheckHealth("DynamoDB", url, cancel)
+                : CheckHealth("HTTP", new Uri(nodes[index].Url, "/health/ready"), cancel));
         }
         catch (CommandFailure failure)
         {
@@ -56,18 +58,18 @@ internal sealed class Readiness(IReadOnlyList<(string Name, Uri Url)> nodes, IRe
         }
     }
 
-    private async Task<string?> CheckDynamoDb(Uri url, CancellationToken cancel)
+    private async Task<string?> CheckHealth(string api, Uri url, CancellationToken cancel)
     {
         using var handler = new SocketsHttpHandler { UseProxy = false };
         using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(5) };
         try
         {
             using var response = await http.GetAsync(url, cancel);
-            return response.IsSuccessStatusCode || !IsNewCluster ? null : "the DynamoDB API is not ready yet";
+            return response.IsSuccessStatusCode || !IsNewCluster ? null : $"the {api} API is not ready yet";
         }
         catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException)
         {
-            return "no response from the DynamoDB API yet";
+            return $"no response from the {api} API yet";
         }
     }
 
