@@ -6,7 +6,8 @@ namespace Dynamo.Build;
 /// <summary>Builds projects of the checkout with one run of the SDK each, and reads why it failed.</summary>
 internal static partial class ProjectBuild
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+    // Only a guard against hangs: with analyzers, a full build takes eight minutes on two slow cores.
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
 
     private static readonly string[] Options = ["-c", Repository.Configuration, "-v:minimal", "-tl:off", "-nologo"];
 
