@@ -49,7 +49,7 @@ internal sealed partial class RequestRouter
         _nodes.OnRing(from, now);
         _unansweredRefreshes = 0;
         // Refresh sooner while the protocol level may still rise, in a new cluster or during a rolling upgrade.
-        var mayUpgrade = _awaitsLevel || (!snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest);
+        var mayUpgrade = !snapshot.Teller.IsNone && _protocolLevel < FormatLevel.Newest;
         // The sender may learn that a node has joined before it learns that node's address.
         var lacksAddress =
             snapshot.Nodes.Any(node => node.Address.Length == 0 && _nodes.Find(node.Id) is { IsNewMember: true });

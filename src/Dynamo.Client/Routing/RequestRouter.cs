@@ -373,7 +373,12 @@ internal sealed partial class RequestRouter
     private bool TryNext(RoutedRequest routed, Instant now, List<RouterEffect> effects)
     {
         if (!routed.HasAttemptsLeft(_settings.MaxAttempts) || IsPinnedToNode(routed.Request)) return false;
-        if (MustAwaitLevel(routed.Request)) return false;
+        if (MustAwaitLevel(routed.Request))
+        {
+            RefreshSoon(now);
+            return false;
+        }
+
         Span<int> list = stackalloc int[Math.Min(_nodes!.Count, 32)];
         list = list[.._nodes.PreferenceList(routed.Key, list)];
         var first = routed.First.IsNone && routed.AttemptCount == 0 ? ChooseFirstNode(routed, list, now) : routed.First;
