@@ -12,6 +12,7 @@ namespace Dynamo.Node;
 internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNodePort, IBackupPort, ITablePort
 {
     private volatile DynamoSystem _node = initial;
+    private volatile bool _hasBeenReady;
 
     /// <summary>The actors that currently serve requests.</summary>
     public DynamoSystem Node
@@ -116,12 +117,15 @@ internal class NodePort(DynamoSystem initial, BackupJob backups) : IInternalNode
             : WhyNotServing();
 
         // Most features are rejected until a new node has stored the protocol level that it has negotiated.
-        if (reason.Length == 0 && (!IsListening || _node.View is { FormatLevel: 0, SpokenLevel: > 0 }))
+        var isStarting = !_hasBeenReady && (!IsListening || _node.View is { FormatLevel: 0, SpokenLevel: > 0 });
+        if (reason.Length == 0 && isStarting)
             reason = $"{Self} is starting, and will be ready in a few seconds.";
         if (reason.Length == 0 && WarmUp is { IsPending: true })
             reason = $"{Self} is warming up, and will be ready in a few seconds.";
-        if (reason.Length == 0) Shutdown?.OnReportedReady();
-        return Task.FromResult(reason);
+        if (reason.Length > 0) return Task.FromResult(reason);
+        _hasBeenReady = true;
+        Shutdown?.OnReportedReady();
+        return Task.FromResult("");
     }
 
     public string? Failure => NodeFailure.Of(_node.ActorSystem) is { IsCompleted: true } fault ? fault.Result : null;

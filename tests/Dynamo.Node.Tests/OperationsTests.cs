@@ -31,7 +31,8 @@ public sealed class OperationsTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task A_graceful_shutdown_completes_requests_in_flight_rejects_new_ones_and_exits_with_0()
     {
         using var http = new HttpClient();
-        Assert.Equal(HttpStatusCode.OK, (await http.GetAsync(new Uri(_nodes.Url(1) + "/health/ready"))).StatusCode);
+        var health = new Uri(_nodes.Url(1) + "/health/ready");
+        await Eventually("the node is ready", async () => (await http.GetAsync(health)).IsSuccessStatusCode);
         var (acknowledged, incomplete, statuses) = (new ConcurrentBag<string>(), new ConcurrentBag<string>(), new ConcurrentBag<int>());
         using var stop = new CancellationTokenSource();
         var clients = Enumerable.Range(0, 16).Select(client => Task.Run(async () =>
