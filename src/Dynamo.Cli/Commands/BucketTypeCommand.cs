@@ -37,14 +37,15 @@ internal static class BucketTypeCommand
         Every member must be up, so first restart, replace or remove the lost nodes. The command is also needed after
         'dynamo restore --from BACKUP --data DIRECTORY --whole-cluster'. It waits until the members have merged their
         rows, which takes longer the more they store. If you interrupt it, run it again; that also accepts any loss
-        that has occurred since.
+        that has occurred since. Until it ends, start no member with an empty data directory: the merge may then finish
+        without that member's rows.
 
         Examples:
           dynamo bucket-type accept-loss accounts --confirm
 
         Exit codes:
           0  every partition of the type serves requests
-          1  the type is not consistent, or there has been a further loss during the merge
+          1  the type is not consistent, or a partition has lost its majority again during the merge
           4  a member is down, or some partitions are still unavailable
         """;
 
