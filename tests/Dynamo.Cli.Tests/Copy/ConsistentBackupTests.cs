@@ -97,9 +97,10 @@ public sealed class ConsistentBackupTests : CopyFixture
         if (nVal >= cluster.Nodes.Count) await WhenStored(cluster, Keys.Length);
     }
 
+    // A voter that has missed an accept may store just its promise, which counts as a record and as a tombstone.
     private static Task WhenStored(EmbeddedCluster cluster, int records) => Eventually(
-        $"every node stores {records} records",
-        () => cluster.Nodes.All(node => node.Port.Reading().Held.Records == records),
+        $"every node stores {records} values and no tombstone",
+        () => cluster.Nodes.All(node => node.Port.Reading().Held is { Tombstones: 0 } held && held.Records == records),
         TimeSpan.FromMinutes(1));
 
     private static async Task<string[]> ReadAll(EmbeddedCluster cluster)

@@ -63,7 +63,8 @@ public sealed class StaleRestoreTests : ClusterRestoreFixture
 
         await Eventually(
             "the tombstones are reaped",
-            () => cluster.Nodes.All(static node => node.Port.Reading().Held.Records == 2 * (Names.Length - Deleted)),
+            () => cluster.Nodes.All(static node => node.Port.Reading().Held is { Tombstones: 0 } held
+                && held.Records == 2 * (Names.Length - Deleted)),
             TimeSpan.FromMinutes(1));
         foreach (var node in down) cluster.Kill(node);
         return (cluster, await Backup(cluster, exitCode: 1));
