@@ -57,7 +57,8 @@ internal sealed partial class RequestRouter
         _nextRefresh = now + (mayUpgrade || lacksAddress ? Shorter(FastRefreshInterval, interval) : interval);
         foreach (var routed in _requests.Values.Where(static r => !r.IsAwaited).ToList())
         {
-            if (!_awaitsLevel && RejectUnsupported(routed.Request) is { } unsupported) End(routed, unsupported, effects);
+            if (!_awaitsLevel && RejectUnsupported(routed.Request) is { } unsupported)
+                End(routed, unsupported, effects);
             else TryNext(routed, now, effects);
         }
     }
