@@ -169,6 +169,40 @@ public sealed class MovingGroupTests
             || (message is IPollReply poll && poll.States.Any(static state => state.IsSettled || state.IsRetired)));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, false)]
+    [InlineData(1, true)]
+    public void No_write_fails_while_a_node_joins_a_cluster_with_uneven_delays(int seed, bool hasPlantedBug)
+    {
+        var (c, random) = (new ConsistentCluster(seed: (ulong)seed, partitions: 16), new Random(seed));
+        var (nodes, writes) = (c.Cluster.Nodes, new List<List<Outcome>>());
+        Key[] keys = [.. Enumerable.Range(0, 2000).Select(static i => ConsistentCluster.KeyOf($"k{i}"))];
+        foreach (var key in keys) c.Put(nodes[random.Next(3)], "old", key);
+        foreach (var node in nodes) c.Cluster.SyncTimes[node] = TimeSpan.FromMilliseconds(random.Next(50, 200));
+        c.Cluster.MessageTime = (_, _) => TimeSpan.FromMilliseconds(random.Next(1, 150));
+        if (hasPlantedBug) c.Cluster.WireAndLoopback = ReferToAnyVoter;
+
+        Join(c, 1);
+        foreach (var key in keys)
+        {
+            writes.Add(c.Cluster.Begin(nodes[random.Next(3)], ConsistentCluster.Write("new", key: key)));
+            c.Run(0.005);
+        }
+
+        c.RunUntil(() => writes.TrueForAll(static outcomes => outcomes.Count > 0));
+        Assert.Equal(!hasPlantedBug, writes.TrueForAll(static outcomes => outcomes[0].IsSuccess));
+
+        // A rejected write does not wait for the voters that stay, and may reach the one that retires.
+        bool ReferToAnyVoter(NodeId from, NodeId to, Message message)
+        {
+            if (message is not ConsistentReply { Status: CallStatus.NotVoter } reply) return true;
+            c.Cluster.SendInstead(from, to, reply with { Voters = [nodes[random.Next(3)]] });
+            return false;
+        }
+    }
+
     private static IEnumerable<PartitionId> Partitions(ConsistentCluster c) =>
         Enumerable.Range(0, c.Cluster.Ring.PartitionCount).Select(static index => new PartitionId(index));
 }

@@ -101,7 +101,10 @@ internal sealed class VoterCall(
         {
             // Owners in both rings come first: a proposer that retires cannot learn the outcome of its writes.
             var others = GroupOwners.Of(view, key, other.Ring);
-            reachable = [.. reachable.Intersect(others).Union(reachable).Union(others.Where(view.IsReachable))];
+            List<NodeId> staying = [.. reachable.Intersect(others)];
+            reachable = WaitsFor(staying.Count)
+                ? staying
+                : [.. staying.Union(reachable).Union(others.Where(view.IsReachable))];
             isOwner &= others.Contains(Node.Self);
 
             // No group moves while the change waits for a member that is down.
@@ -213,10 +216,16 @@ internal sealed class VoterCall(
         if (!IsWriting && !KeepsProposer && Node.Voters.IsAvoided(_voter, now) && FirstResponsive() >= 0) CallNext();
     }
 
+    // Voters that stay reject writes while they store a new epoch, which is just when another voter retires. If they
+    // are a majority, no round succeeds without one of them anyway. The time limit allows for broken links.
+    private bool WaitsFor(int stayingVoters) => operation.IsWrite && stayingVoters >= Majority
+        && request.Now < request.Origin.At + ((deadline - request.Origin.At) / 3);
+
     // Groups follow a ring change a few at a time, so the voters may be nodes that have already left the ring.
     private void Follow(ImmutableArray<NodeId> voters)
     {
         var view = Node.View!;
+        if (WaitsFor(voters.Count(_included.Contains))) return;
         foreach (var voter in voters)
         {
             var isReachable = view.IsReachable(voter) || view.Rings?.Leaving.Contains(voter) == true;
@@ -271,6 +280,10 @@ internal sealed class VoterCall(
         // An owner rarely calls its peers, so it has no reason to suspect a frozen one. Without a session, the write
         // cannot take effect until the peer has responded.
         if (_sent is { Yields: true } && voter != Node.Self) ticket = ticket with { Session = 0 };
+
+        // During a ring change, a write may have no other voter to choose than a suspect one.
+        if (sent.IsWrite && Node.View!.Other is not null && voter != _voter
+            && Node.Voters.IsAvoided(voter, request.Now)) ticket = ticket with { Session = 0 };
         _voter = voter;
         _sent = sent;
         _sentAt = request.Now;
