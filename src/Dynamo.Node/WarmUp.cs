@@ -18,7 +18,7 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
     private const int Rounds = 32;
 
     // A busy node needs the whole timeout, but one whose peers are down would gain nothing from it.
-    private const int StallDivisor = 3;
+    private const int StallDivisor = 6;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly DryRunPort _port = new(node, backups);
@@ -36,17 +36,14 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
             while (_port.WhyNotServing().Length > 0 && !node.ActorSystem.WhenTerminated.IsCompleted)
                 await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
             limit.CancelAfter(config.WarmUpTimeout);
-            using var stall = CancellationTokenSource.CreateLinkedTokenSource(limit.Token);
-            if (IsPending) await Exercise(stall).WaitAsync(stall.Token).ConfigureAwait(false);
+            if (IsPending) await Exercise(limit.Token).WaitAsync(limit.Token).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // A node that has not warmed up is only slower.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
             if (stopping.IsCancellationRequested) return;
-            var reason = fault is not OperationCanceledException ? fault.Message
-                : limit.IsCancellationRequested ? "dynamo.node.warm-up-timeout has passed."
-                : "it has made no progress for a third of dynamo.node.warm-up-timeout.";
+            var reason = limit.IsCancellationRequested ? "dynamo.node.warm-up-timeout has passed." : fault.Message;
             node.Say(new NodeEvent(
                 EventLevel.Warning, EventNames.RehearsalFailed, "dynamo.node",
                 $"{node.Self} has not finished warming up, so its first requests may be slow: {reason}",
@@ -55,32 +52,50 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
         finally
         {
             _hasEnded = true;
+            await limit.CancelAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task Exercise(CancellationTokenSource stall)
+    private async Task Exercise(CancellationToken limit)
     {
-        var limit = stall.Token;
-        stall.CancelAfter(config.WarmUpTimeout / StallDivisor);
         var types = node.View.ConsistentTypes;
         using var calls = config.DynamoDbPort is not null && types.ContainsKey(TableType.Name)
             ? new WarmUpCalls(_port, config.Node.Settings.RequestTimeout)
             : null;
         if (calls is not null) _port.Remember(WarmUpCalls.CatalogKey, WarmUpCalls.Definition);
 
-        while (!await AreGroupsLoaded().ConfigureAwait(false))
-            await Task.Delay(PollInterval, limit).ConfigureAwait(false);
+        await Complete(AreGroupsLoaded, limit).ConfigureAwait(false);
         for (var round = 0; round < Rounds; round++)
-        {
-            limit.ThrowIfCancellationRequested();
-            stall.CancelAfter(config.WarmUpTimeout / StallDivisor);
-            while (!await TryRound(Guid.NewGuid().ToString()).ConfigureAwait(false))
-                await Task.Delay(PollInterval, limit).ConfigureAwait(false);
-        }
+            await Complete(() => TryRound(Guid.NewGuid().ToString()), limit).ConfigureAwait(false);
 
         Task<bool> TryRound(string name) =>
             calls?.PutAndGet(name) ?? PutAndGet(Key.Of(types.Keys.First(), "warm-up", name));
     }
+
+    // In a healthy cluster, a stalled step means that this node lags behind its peers, and must not get clients yet.
+    private async Task Complete(Func<Task<bool>> step, CancellationToken limit)
+    {
+        limit.ThrowIfCancellationRequested();
+        var done = Repeat();
+        while (await Task.WhenAny(done, Task.Delay(config.WarmUpTimeout / StallDivisor, limit)).ConfigureAwait(false)
+            != done)
+        {
+            limit.ThrowIfCancellationRequested();
+            if (await IsClusterDegraded().ConfigureAwait(false))
+                throw new TimeoutException("other nodes are unreachable, or have lost their data.");
+        }
+
+        await done.ConfigureAwait(false);
+
+        async Task Repeat()
+        {
+            while (!await step().ConfigureAwait(false)) await Task.Delay(PollInterval, limit).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<bool> IsClusterDegraded() => !node.View.Everybody.All(node.View.IsReachable)
+        || (await node.Execute(new SafetyRequest()).ConfigureAwait(false) is SafetyReport report
+            && report.Problems.Any(static problem => problem.Kind == SafetyProblemKind.MajorityLost));
 
     // A node responds to the survey only once it has loaded every group.
     private async Task<bool> AreGroupsLoaded() =>
@@ -115,7 +130,13 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
 
             if (request is not ConsistentWriteRequest { Value: { } value } write)
                 return new BadRequest("A warm-up consists only of gets and puts.");
-            var failing = write with { Condition = WriteCondition.Exists, Context = default, MayWriteTables = true };
+            var failing = write with
+            {
+                Condition = WriteCondition.Exists,
+                Context = default,
+                Capture = null,
+                MayWriteTables = true,
+            };
             var outcome = await base.Execute(failing).ConfigureAwait(false);
             if (outcome is not ConditionFailed) return outcome;
             Remember(write.Key, value);

@@ -25,9 +25,16 @@ internal sealed class WarmUpCalls : IDisposable
     /// <summary>The key of the table's definition.</summary>
     public static Key CatalogKey => TableType.CatalogKey(Table);
 
-    /// <summary>The table's definition.</summary>
-    public static Value Definition =>
-        TableCodec.Encode(new TableDefinition(Table, Table, new KeyAttribute("pk", AttributeType.S), null));
+    /// <summary>The table's definition, with an index, TTL and a stream, whose code a real table may need.</summary>
+    public static Value Definition => TableCodec.Encode(
+        new TableDefinition(Table, Table, new KeyAttribute("pk", AttributeType.S), null)
+        {
+            Indexes = [new IndexDefinition("by-b", 1, IsLocal: false, [new KeyAttribute("b", AttributeType.B)], [])],
+            TimeToLive = new TimeToLiveDefinition("n", 2),
+            LastIndexId = 2,
+            History = new TableHistory(new LogId(1, 1), Generation: 0) { CompleteAt = DateTimeOffset.UnixEpoch }
+                .WithStream("NEW_IMAGE", DateTimeOffset.UnixEpoch, [0]),
+        });
 
     /// <summary>Writes an item and reads it. Returns whether both calls succeeded.</summary>
     public async Task<bool> PutAndGet(string name)
