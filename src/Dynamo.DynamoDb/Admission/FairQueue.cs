@@ -36,7 +36,7 @@ internal sealed class FairQueue(NodeSettings settings, int maxWaiting)
 
     private TimeSpan MaxRest => settings.ReplicaTimeout * 2;
 
-    /// <summary>Notes that a node has failed or started, so that a queue is likely to drain by itself.</summary>
+    /// <summary>Notes a failure, a start or a ring change, after which a queue is likely to drain by itself.</summary>
     public void OnDisruption(TimeSpan now) => _disruptedUntil = now + DisruptionTime;
 
     /// <summary>Returns a call's ticket, which is already admitted or throttled unless the call has to wait.</summary>

@@ -112,11 +112,11 @@ internal sealed class TableAdmission(
 
     private void WatchMembers()
     {
-        if (node.View() is not { } view || view == _view) return;
-        var reachable = view.Everybody.Count(view.IsReachable);
+        if (node.View() is not { } view) return;
+        var reachable = view == _view ? _reachable : view.Everybody.Count(view.IsReachable);
 
-        // The first disruption is this node's own start.
-        if (reachable != _reachable) _queue.OnDisruption(_view is null ? TimeSpan.Zero : Now);
+        // The first disruption is this node's own start. A ring change is one for as long as it lasts.
+        if (reachable != _reachable || view.Other is not null) _queue.OnDisruption(_view is null ? TimeSpan.Zero : Now);
         _view = view;
         _reachable = reachable;
     }

@@ -58,6 +58,33 @@ public sealed class ThrottlingTests : ItemTableTest
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_long_queue_stays_in_order_throughout_a_ring_change(bool isChanging)
+    {
+        await using var cluster = await TestCluster.StartAsync(static options => options);
+        var port = cluster.Embedded.Nodes[0].Port;
+        if (isChanging)
+        {
+            // The node never starts, so the change never ends.
+            var origin = new ChangeOrigin(port.Self, "test", default);
+            await port.Stage(new MembershipChange.Join(new RingMember(new NodeId("absent")), origin), force: true);
+            Assert.NotNull((await port.Commit(basedOn: null)).Value);
+            await Eventually(() => ((Dynamo.Http.IInternalNodePort)port).View?.Other is not null);
+        }
+
+        var admission = new TableAdmission(port, _time, NodeSettings.Standard, maxCalls: 1024);
+        _time.Advance(TimeSpan.FromMinutes(10));
+        var calls = Enumerable.Range(0, 800).Select(_ => admission.Enter("busy", 1).AsTask()).ToList();
+        var oldest = calls.First(static call => !call.IsCompleted);
+
+        _time.Advance(TimeSpan.FromSeconds(1.5));
+        admission.Leave((await calls[0])!, hasSucceeded: false);
+
+        Assert.Same(isChanging ? oldest : calls[^1], await Task.WhenAny(oldest, calls[^1]).WaitAsync(DefaultLimit));
+    }
+
     [Fact]
     public void Only_a_flood_of_rejections_is_delayed()
     {
