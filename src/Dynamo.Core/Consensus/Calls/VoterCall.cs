@@ -33,7 +33,7 @@ internal sealed class VoterCall(
     private ConsistentOperation? _sent;
     private Instant _sentAt, _retryAt = Instant.Never, _probeAt = Instant.Never;
     private int _passes, _owners, _reachableOwners;
-    private bool _mayReachMajority;
+    private bool _mayReachMajority, _skipsRetiring;
     private NodeId _untrustedClock;
 
     private enum State
@@ -102,7 +102,8 @@ internal sealed class VoterCall(
             // Owners in both rings come first: a proposer that retires cannot learn the outcome of its writes.
             var others = GroupOwners.Of(view, key, other.Ring);
             List<NodeId> staying = [.. reachable.Intersect(others)];
-            reachable = WaitsFor(staying.Count)
+            _skipsRetiring = WaitsFor(staying.Count);
+            reachable = _skipsRetiring
                 ? staying
                 : [.. staying.Union(reachable).Union(others.Where(view.IsReachable))];
             isOwner &= others.Contains(Node.Self);
@@ -225,7 +226,12 @@ internal sealed class VoterCall(
     private void Follow(ImmutableArray<NodeId> voters)
     {
         var view = Node.View!;
-        if (WaitsFor(voters.Count(_included.Contains))) return;
+        if (WaitsFor(voters.Count(_included.Contains)))
+        {
+            _skipsRetiring = true;
+            return;
+        }
+
         foreach (var voter in voters)
         {
             var isReachable = view.IsReachable(voter) || view.Rings?.Leaving.Contains(voter) == true;
@@ -258,7 +264,7 @@ internal sealed class VoterCall(
             var next = _candidates[index];
             _candidates.RemoveAt(index);
             if (Node.Voters.IsStopping(next.Voter, request.Now)) continue;
-            Send(next.Voter, next.Operation);
+            Send(next.Voter, next.Operation, _skipsRetiring && Node.Voters.IsAvoided(next.Voter, request.Now));
             return;
         }
 
@@ -272,18 +278,14 @@ internal sealed class VoterCall(
             + "Synchronize the clocks with NTP, and start the members that are down.")));
     }
 
-    private void Send(NodeId voter, ConsistentOperation sent)
+    private void Send(NodeId voter, ConsistentOperation sent, bool isSuspect = false)
     {
         var ticket = Node.Tickets.Issue(voter, sent.IsWrite);
         if (!sent.IsWrite) ticket = ticket with { Sequence = number };
 
         // An owner rarely calls its peers, so it has no reason to suspect a frozen one. Without a session, the write
         // cannot take effect until the peer has responded.
-        if (_sent is { Yields: true } && voter != Node.Self) ticket = ticket with { Session = 0 };
-
-        // During a ring change, a write may have no other voter to choose than a suspect one.
-        if (sent.IsWrite && Node.View!.Other is not null && voter != _voter
-            && Node.Voters.IsAvoided(voter, request.Now)) ticket = ticket with { Session = 0 };
+        if ((isSuspect || _sent is { Yields: true }) && voter != Node.Self) ticket = ticket with { Session = 0 };
         _voter = voter;
         _sent = sent;
         _sentAt = request.Now;
