@@ -81,6 +81,7 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
             != done)
         {
             limit.ThrowIfCancellationRequested();
+            if (_port.LastWrite is NotReady rejection) throw new TimeoutException(rejection.Message);
             if (await IsClusterDegraded().ConfigureAwait(false))
                 throw new TimeoutException("other nodes are unreachable, or have lost their data.");
         }
@@ -118,6 +119,8 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
         // The imaginary table must not appear in the metrics.
         public override NodeTelemetry? Telemetry => null;
 
+        public Outcome? LastWrite { get; private set; }
+
         public void Remember(Key key, Value value) => _written[key] = new Found([new(default, 0, value)], default);
 
         public override async Task<Outcome> Execute(ClientRequest request)
@@ -137,7 +140,7 @@ internal sealed class WarmUp(DynamoSystem node, BackupJob backups, NodeConfig co
                 Capture = null,
                 MayWriteTables = true,
             };
-            var outcome = await base.Execute(failing).ConfigureAwait(false);
+            var outcome = LastWrite = await base.Execute(failing).ConfigureAwait(false);
             if (outcome is not ConditionFailed) return outcome;
             Remember(write.Key, value);
             return new Stored(default, []);
