@@ -20,10 +20,13 @@ public class DeterminismTests
     }
 
     [Theory]
+    [InlineData(Simulations.Tables)]
+    [InlineData(Simulations.Regions)]
+    [InlineData(Simulations.Offsite)]
+    public void Tables_are_deterministic_too(string profile) => Another_process_gives_the_same_hash(profile, 1);
+
+    [Theory]
     [InlineData("swarm", 11)]
-    [InlineData(Simulations.Tables, 1)]
-    [InlineData(Simulations.Regions, 1)]
-    [InlineData(Simulations.Offsite, 1)]
     public void Another_process_gives_the_same_hash(string profile, ulong seed)
     {
         var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true };

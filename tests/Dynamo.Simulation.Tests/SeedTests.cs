@@ -9,9 +9,16 @@ public class SeedTests
     public static TheoryData<string> Profiles =>
         [.. Simulations.Profiles.Select(static p => p.Name).Where(static p => p != FaultProfile.TruncatePaper)];
 
+    // Each_profile_is_clean also runs the first seed of the others.
+    public static TheoryData<string> ShortProfiles =>
+    [
+        .. Simulations.Profiles.Select(static p => p.Name)
+            .Except([FaultProfile.TruncatePaper, FaultProfile.JepsenSet, Simulations.Regions, Simulations.Offsite]),
+    ];
+
     [Theory]
-    [MemberData(nameof(Profiles))]
-    public void The_first_seed_of_each_profile_is_clean(string profile) => Runs.AssertClean(
+    [MemberData(nameof(ShortProfiles))]
+    public void The_first_seed_of_each_short_profile_is_clean(string profile) => Runs.AssertClean(
         Runs.Of(profile, 1, ops: profile == FaultProfile.HintStorm ? HintStormTests.Hints : null));
 
     [Theory]

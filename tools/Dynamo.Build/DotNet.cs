@@ -24,9 +24,14 @@ internal sealed record DotNetRun(int? ExitCode, IReadOnlyList<string> Lines)
 /// <summary>Runs the SDK and captures its output, so that only errors reach the terminal.</summary>
 internal static class DotNet
 {
-    // The compiler, MSBuild and the tests spend much of their short lives in the JIT compiler. These reduce that time.
-    private static readonly (string Name, string Value)[] JitSettings =
-        [("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "200")];
+    private static readonly (string Name, string Value)[] RuntimeSettings =
+    [
+        // The compiler, MSBuild and the tests spend much of their short lives in the JIT compiler.
+        ("DOTNET_EnableWriteXorExecute", "0"), ("DOTNET_TieredPGO", "0"), ("DOTNET_TC_CallCountThreshold", "200"),
+
+        // All cores are busy, so a spinning thread only delays another process.
+        ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+    ];
 
     /// <summary>The SDK's host that runs this program, so that no other one on the path is mixed in.</summary>
     public static string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path
@@ -56,7 +61,7 @@ internal static class DotNet
         start.Environment["DOTNET_NOLOGO"] = "1";
         start.Environment["MSBUILDTERMINALLOGGER"] = "off";
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        foreach (var (name, value) in JitSettings) start.Environment.TryAdd(name, value);
+        foreach (var (name, value) in RuntimeSettings) start.Environment.TryAdd(name, value);
 
         var lines = new List<string>();
         void Capture(object sender, DataReceivedEventArgs e)

@@ -9,8 +9,9 @@ internal static class TestProject
     // Far above what any project needs: it only keeps a test that hangs from holding the whole run.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(40);
 
-    // The run is aborted, and the tests in progress are named, when none has started or ended for this long.
-    private static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(15);
+    // After this long without progress, xUnit names the running tests. VSTest's hang collector would do so too, but
+    // it costs a process for each project and several messages for each test.
+    private static readonly TimeSpan HangNotice = TimeSpan.FromMinutes(10);
 
     // A project that runs at low priority may get almost no CPU time until the others have ended.
     private const int LowPriorityFactor = 3;
@@ -27,12 +28,13 @@ internal static class TestProject
         File.Delete(file);
         List<string> arguments =
         [
-            // -m:1 because the nodes of a multi-node spec are processes that want the machine for themselves.
-            "test", project.Path, "-c", Repository.Configuration, "--no-build", "-m:1", "-nologo", "-v:quiet",
+            // Given the assembly instead of the project, the SDK does not start MSBuild.
+            "test", project.Assembly, "--nologo", "--logger", "console;verbosity=minimal",
             "--logger", $"trx;LogFileName={project.Name}.trx", "--results-directory", folder,
-            "--blame-hang-timeout", $"{HangLimit.TotalMinutes * factor:0}m", "--blame-hang-dump-type", "none",
         ];
         if (filter is not null) arguments.AddRange(["--filter", filter]);
+        arguments.AddRange(
+            ["--", "xUnit.DiagnosticMessages=true", $"xUnit.LongRunningTestSeconds={HangNotice.TotalSeconds:0}"]);
         var clock = Stopwatch.StartNew();
         var run = DotNet.Run(Limit * factor, priority, arguments);
         // With a filter that matches nothing in this project no file is written, and nothing is wrong.
@@ -46,10 +48,10 @@ internal static class TestProject
     private static string? RunError(DotNetRun run, TestCounts counts, bool filtered, int factor)
     {
         if (run.ExitCode is null)
-            return $"The tests did not end within {Limit.TotalMinutes * factor:0} minutes and were stopped.";
-        if (run.Lines.Any(static line => line.Contains("test run was aborted", StringComparison.OrdinalIgnoreCase)))
-            return $"A test crashed its process or hung for {HangLimit.TotalMinutes * factor:0} minutes.\n"
+            return $"The tests did not end within {Limit.TotalMinutes * factor:0} minutes and were stopped.\n"
                 + string.Join('\n', run.Lines);
+        if (run.Lines.Any(static line => line.Contains("test run was aborted", StringComparison.OrdinalIgnoreCase)))
+            return "A test crashed its process.\n" + string.Join('\n', run.Lines);
         if (!run.Succeeded && counts.Failed == 0)
             return "The test run itself failed.\n" + string.Join('\n', run.Errors());
         if (counts.Passed + counts.Failed + counts.Skipped.Count == 0 && !filtered)

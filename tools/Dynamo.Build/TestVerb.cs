@@ -18,8 +18,9 @@ internal static class TestVerb
         "Dynamo.Embedded.Tests", "Dynamo.Client.Tests", "Dynamo.Actors.Tests",
     ];
 
-    // Tests of real nodes time out if more projects than this compete for two cores.
-    private const int ParallelProjects = 2;
+    // Tests of real nodes time out if more than two projects compete for two cores. xUnit runs a test per core in each
+    // project, so the number of projects must grow more slowly than the cores.
+    private static readonly int ParallelProjects = Math.Clamp(Environment.ProcessorCount / 2, 2, 4);
 
     /// <summary>Runs the verb.</summary>
     /// <returns>The exit code: 0 when everything was built and no test failed.</returns>
