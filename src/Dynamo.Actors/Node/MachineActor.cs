@@ -162,14 +162,23 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
     private void ApplyEffects(Instant now)
     {
         var buffers = Buffers;
+        Effect.StartOver? startOver = null;
         while (buffers.Effects.List.Count > 0)
         {
-            for (var i = 0; i < buffers.Effects.List.Count; i++) Apply(buffers.Effects.List[i], buffers.Outgoing);
+            for (var i = 0; i < buffers.Effects.List.Count; i++)
+            {
+                var effect = buffers.Effects.List[i];
+                if (effect is Effect.StartOver over) startOver = over;
+                else Apply(effect, buffers.Outgoing);
+            }
+
             buffers.Effects.Clear();
             while (buffers.Written.TryDequeue(out var written))
                 machine.OnWritten(written.Id, written.Result, now, buffers.Effects);
         }
 
+        // The host is notified only after the view in which the node no longer serves has been published.
+        if (startOver is not null) OnStartOver(startOver.First);
         if (buffers.Outgoing.Count == 0) return;
         Wiring.Actors.Peers.Tell(new ToNodes(buffers.Outgoing.ToArray()));
         buffers.Outgoing.Clear();
@@ -190,9 +199,6 @@ internal class MachineActor(NodeWiring wiring, INodeMachine machine, bool shares
                 break;
             case Effect.Reply reply:
                 OnReply(reply.Request, reply.Outcome);
-                break;
-            case Effect.StartOver over:
-                OnStartOver(over.First);
                 break;
             case Effect.Observe observe:
                 Wiring.Observe(observe.Observation);
