@@ -166,6 +166,20 @@ public sealed class TlsTests(ITestOutputHelper output) : IAsyncLifetime
     /// <summary>Sends Akka.Remote's handshake and returns whether the node responds with its own.</summary>
     internal static async Task<bool> IsAccepted(int port, SslClientAuthenticationOptions options, string? file)
     {
+        // A node also closes a connection whose handshake exceeds its connection timeout, as the first one of a busy
+        // test process can. Such a result proves nothing.
+        var isAccepted = false;
+        await Eventually("a handshake ends in time", async () =>
+        {
+            var clock = Stopwatch.StartNew();
+            isAccepted = await TryHandshake(port, options, file);
+            return isAccepted || clock.Elapsed < TimeSpan.FromSeconds(2.5);
+        });
+        return isAccepted;
+    }
+
+    private static async Task<bool> TryHandshake(int port, SslClientAuthenticationOptions options, string? file)
+    {
         using var certificate = file is null ? null : X509CertificateLoader.LoadPkcs12FromFile(file, "");
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, port);
