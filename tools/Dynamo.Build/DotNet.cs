@@ -33,6 +33,11 @@ internal static class DotNet
         ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
     ];
 
+    // The compiler's default, the concurrent server collector, pays off only with spare cores.
+    private static readonly (string Name, string Value)[] BuildSettings = Environment.ProcessorCount > 4
+        ? []
+        : [("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "0x10000000")];
+
     /// <summary>The SDK's host that runs this program, so that no other one on the path is mixed in.</summary>
     public static string Host { get; } = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path
         ? path
@@ -61,7 +66,8 @@ internal static class DotNet
         start.Environment["DOTNET_NOLOGO"] = "1";
         start.Environment["MSBUILDTERMINALLOGGER"] = "off";
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        foreach (var (name, value) in RuntimeSettings) start.Environment.TryAdd(name, value);
+        var settings = start.ArgumentList is ["build", ..] ? [.. RuntimeSettings, .. BuildSettings] : RuntimeSettings;
+        foreach (var (name, value) in settings) start.Environment.TryAdd(name, value);
 
         var lines = new List<string>();
         void Capture(object sender, DataReceivedEventArgs e)

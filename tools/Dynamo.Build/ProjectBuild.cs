@@ -17,12 +17,12 @@ internal static partial class ProjectBuild
         using var progress = new BuildProgress(Project.InSolution(File.ReadAllText(Repository.Solution)));
         return DotNet.Run(
             Limit, progress.OnLine,
-            ["build", Repository.Solution, .. Options, .. compiler.Options, $"-p:RunAnalyzers={analyzers}"]);
+            ["build", Repository.Solution, .. Options, .. compiler.Options, .. Checks(analyzers)]);
     }
 
     /// <summary>Restores and builds one project.</summary>
     public static DotNetRun One(Project project, CompilerServer compiler, bool analyzers) =>
-        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, $"-p:RunAnalyzers={analyzers}"]);
+        DotNet.Run(Limit, ["build", project.Path, .. Options, .. compiler.Options, .. Checks(analyzers)]);
 
     /// <summary>Restores and builds programs in one run of the SDK, and reports the progress.</summary>
     /// <remarks>
@@ -40,7 +40,7 @@ internal static partial class ProjectBuild
         try
         {
             return DotNet.Run(
-                Limit, progress.OnLine, ["build", filter, .. Options, .. compiler.Options, "-p:RunAnalyzers=false"]);
+                Limit, progress.OnLine, ["build", filter, .. Options, .. compiler.Options, .. Checks(false)]);
         }
         finally
         {
@@ -57,6 +57,10 @@ internal static partial class ProjectBuild
         var missing = build.Errors().Select(static line => MissingPackage().Match(line).Groups["package"].Value).ToList();
         return missing.TrueForAll(IsMultiNodePackage) ? [.. missing.Distinct().Order(StringComparer.Ordinal)] : [];
     }
+
+    // Like the analyzers, nullable analysis only produces warnings.
+    private static string[] Checks(bool analyzers) =>
+        analyzers ? ["-p:RunAnalyzers=true"] : ["-p:RunAnalyzers=false", "-p:Features=run-nullable-analysis=never"];
 
     private static bool IsMultiNodePackage(string package) => package is "Akka.MultiNode.TestAdapter" or "Akka.Remote.TestKit";
 
