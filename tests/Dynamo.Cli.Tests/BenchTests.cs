@@ -53,8 +53,9 @@ public sealed class BenchTests
         var run = await ToolRun.Of(["bench", "--target", "embedded", "--keys", "50", "--seconds", "1", "--warm-up", "0", "--clients", "4"]);
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        var bars = run.Text.Split('\n').Where(static line => line.Contains('█', StringComparison.Ordinal)).ToList();
-        Assert.Contains(bars, static line => line.StartsWith("p99.9", StringComparison.Ordinal));
+
+        // Bars are scaled to the maximum, so after one long pause the others have only a number.
+        Assert.Matches(@"(?m)^p99\.9 +█* *\d.*\n +max +█+ *\d", run.Text);
     }
 
     [Fact]

@@ -197,17 +197,38 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
     // The bucket is eventually consistent, so the read that verifies an acknowledged write may be repeated.
     private static Task WhenStored(HostedNode node, string key) => WhenServed(UrlOf(node, key), Payload);
 
-    private static Task WhenServed(string url, string text = "") => Eventually($"{url} returns 200 {text}", async () =>
+    private static async Task WhenServed(string url, string text = "")
     {
+        var last = "none";
         try
         {
-            return (await TableNode.Http.GetStringAsync(new Uri(url))).Contains(text);
+            await Eventually($"{url} is served", IsServed);
         }
-        catch (HttpRequestException)
+        catch (TimeoutException fault)
         {
-            return false;
+            throw new TimeoutException($"{fault.Message} Last response: {last}", fault);
         }
-    });
+
+        // If the disks stall, the client repeats its put with W=1, which may store the value twice, as siblings.
+        async Task<bool> IsServed()
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, url);
+            request.Headers.Add("Accept", "multipart/mixed, */*;q=0.5");
+            try
+            {
+                using var response = await TableNode.Http.SendAsync(request);
+                var body = await response.Content.ReadAsStringAsync();
+                last = $"{(int)response.StatusCode} {body}";
+                return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.MultipleChoices
+                    && body.Contains(text);
+            }
+            catch (HttpRequestException fault)
+            {
+                last = fault.Message;
+                return false;
+            }
+        }
+    }
 }
 
 /// <summary>Tests that occupy every core, and so do not run in parallel with the others in this project.</summary>
