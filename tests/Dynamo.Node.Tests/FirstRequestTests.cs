@@ -111,8 +111,9 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
 
     private static Task UseClient(HostedNode node, string key) => WithClient(node, async client =>
     {
+        // If the disks stall, the client repeats its put with W=1, which may store the value twice, as siblings.
         await client.WriteAsync(Bucket, key, Payload);
-        await WhenStored(node, key);
+        await WhenServed(UrlOf(node, key), Payload, allowSiblings: true);
     });
 
     private static Task UseConsistentBucket(HostedNode node, string key) => WithClient(node, async client =>
@@ -197,7 +198,7 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
     // The bucket is eventually consistent, so the read that verifies an acknowledged write may be repeated.
     private static Task WhenStored(HostedNode node, string key) => WhenServed(UrlOf(node, key), Payload);
 
-    private static async Task WhenServed(string url, string text = "")
+    private static async Task WhenServed(string url, string text = "", bool allowSiblings = false)
     {
         var last = "none";
         try
@@ -209,18 +210,17 @@ public sealed class FirstRequestTests(ITestOutputHelper output)
             throw new TimeoutException($"{fault.Message} Last response: {last}", fault);
         }
 
-        // If the disks stall, the client repeats its put with W=1, which may store the value twice, as siblings.
         async Task<bool> IsServed()
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, url);
-            request.Headers.Add("Accept", "multipart/mixed, */*;q=0.5");
+            if (allowSiblings) request.Headers.Add("Accept", "multipart/mixed, */*;q=0.5");
             try
             {
                 using var response = await TableNode.Http.SendAsync(request);
                 var body = await response.Content.ReadAsStringAsync();
                 last = $"{(int)response.StatusCode} {body}";
-                return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.MultipleChoices
-                    && body.Contains(text);
+                return body.Contains(text) && (response.StatusCode == HttpStatusCode.OK
+                    || (allowSiblings && response.StatusCode == HttpStatusCode.MultipleChoices));
             }
             catch (HttpRequestException fault)
             {
