@@ -100,6 +100,24 @@ public sealed class OffsiteTests(ITestOutputHelper output)
         Assert.Contains(Bucket.Objects.Keys, static key => key.Contains(OffsiteCommit.PrefixOf(1)));
     });
 
+    [Fact]
+    public void One_of_two_starts_replaces_an_ended_timeline_on_slow_storage() => Run(async () =>
+    {
+        Service.Store.Limits = Service.Store.Limits with { OffsiteRoundEvery = TimeSpan.FromMilliseconds(250) };
+        var ended = (await Service.Offsite.ReadState())!;
+        await ended.Change(Service.Store, static old => old with { Generation = old.Generation + 1 });
+        await _operator.Until(static status => status.Error is not null);
+        Bucket.ExtraLatency = TimeSpan.FromMilliseconds(500);
+
+        var starts = await Task.WhenAll(_cluster.Call("StartOffsite", new { }), _cluster.Call("StartOffsite", new { }));
+
+        var winner = Assert.Single(starts, static response => response.IsOk);
+        Bucket.ExtraLatency = TimeSpan.Zero;
+        var running = (await _operator.Start()).Timeline!;
+        Assert.NotEqual(ended.Timeline, running);
+        Assert.Contains(running, $"{winner.Body}");
+    });
+
     private async Task CheckRestore()
     {
         await _operator.Protect();

@@ -65,9 +65,10 @@ internal sealed class OffsiteOperations(ApiCall call)
         var location = $"{Offsite.Settings.Location}";
         await Prepare().ConfigureAwait(false);
         var found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
+        var last = found is null ? null : SweepJson.Decode<OffsiteState>(found);
         try
         {
-            if (found is not null && SweepJson.Decode<OffsiteState>(found) is { IsStopped: false } running)
+            if (last is { IsStopped: false } running)
             {
                 var status = await Check().ConfigureAwait(false);
                 await running.Change(Store, old => old with { Retention = Offsite.Settings.Retention })
@@ -93,9 +94,17 @@ internal sealed class OffsiteOperations(ApiCall call)
             Retention = Offsite.Settings.Retention,
             Addresses = Offsite.Addresses,
         };
-        if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
-            .ConfigureAwait(false) is not null)
-            return state.Summarize(now);
+
+        // The jobs of an ended timeline keep storing their errors, so only another timeline is a conflict.
+        do
+        {
+            if (await Store.CompareAndSet(OffsiteState.Key, found?.Context ?? default, SweepJson.Encode(state))
+                .ConfigureAwait(false) is not null)
+                return state.Summarize(now);
+            found = await Store.Read(OffsiteState.Key).ConfigureAwait(false);
+        }
+        while (found is not null && SweepJson.Decode<OffsiteState>(found).Timeline == last?.Timeline);
+
         await new Timeline(Offsite.Storage, id, key: null, default).DeleteAll().ConfigureAwait(false);
         throw new TaskSupersededException();
     }

@@ -13,6 +13,8 @@ internal sealed class SimulatedBucket(TableCluster cluster)
 
     public double FaultRate { get; set; }
 
+    public TimeSpan ExtraLatency { get; set; }
+
     public long DownUntil { get; set; }
 
     public long UploadedBytes { get; private set; }
@@ -27,7 +29,7 @@ internal sealed class SimulatedBucket(TableCluster cluster)
     private async Task Request(TimeProvider? time, Action? write = null)
     {
         if (time is null) return;
-        await Task.Delay(TimeSpan.FromMilliseconds(1 + cluster.Random.Below(20)), time);
+        await Task.Delay(ExtraLatency + TimeSpan.FromMilliseconds(1 + cluster.Random.Below(20)), time);
         Mutant?.OnRequest(this, cluster.Now);
         if (cluster.Now < DownUntil || cluster.Random.Chance(FaultRate))
         {
