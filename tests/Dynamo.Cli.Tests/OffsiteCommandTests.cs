@@ -169,6 +169,25 @@ public sealed class OffsiteCommandTests : TableCopyFixture
         Assert.False(Directory.Exists(Location));
     }
 
+    [Fact]
+    public async Task Waiting_ends_when_the_timeline_is_replaced()
+    {
+        await using var cluster = await StartCluster();
+        var service = cluster["node1"].Tables!;
+        service.Store.Limits = new SweepLimits { OffsiteRoundEvery = TimeSpan.FromHours(1) };
+        Exits(0, await Run(cluster, "offsite", "start"));
+
+        var waiting = Run(cluster, "offsite", "wait");
+        await Eventually(async () =>
+        {
+            var id = await Timeline.Create(service.Offsite.Storage, service.Offsite.ReadKeys(), default);
+            await (await service.Offsite.ReadState())!.Change(service.Store, old => old with { Timeline = id });
+            return waiting.IsCompleted;
+        });
+
+        Assert.Contains("stopped or restarted", Exits(1, await waiting).Error);
+    }
+
     private string[] Objects(string pattern) =>
         [.. Directory.GetFiles(Location, pattern, SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
 

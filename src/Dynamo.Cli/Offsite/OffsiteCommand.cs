@@ -170,8 +170,11 @@ internal sealed partial class OffsiteCommand(Session session)
             var (begun, clock) = (await node.CallOffsite<OffsiteSummary>("CheckOffsite", cancel), Stopwatch.StartNew());
             while (true)
             {
-                var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel) ?? begun!;
-                if (status.Covers(begun!)) return Print(parse, status, status.Lines);
+                var status = await node.CallOffsite<OffsiteSummary>("DescribeOffsite", cancel);
+                if (status is null || status.Timeline != begun!.Timeline)
+                    throw new CommandFailure(
+                        ExitCode.Failure, "The backups were stopped or restarted. Check with 'dynamo offsite'.");
+                if (status.Covers(begun)) return Print(parse, status, status.Lines);
                 if (clock.Elapsed.TotalSeconds >= parse.GetValue(timeout))
                 {
                     Print(parse, status, [.. status.Lines, status.Problem]);
