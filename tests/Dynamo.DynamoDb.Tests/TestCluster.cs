@@ -20,7 +20,7 @@ public sealed class TestCluster : IAsyncDisposable
     private TestCluster(EmbeddedCluster embedded)
     {
         Embedded = embedded;
-        Clients = [.. embedded.Nodes.Select(static node => Connect(node.DynamoDbUrl))];
+        Clients = [.. embedded.Nodes.Select(node => Connect(node.DynamoDbUrl, region: embedded.Region.Name))];
     }
 
     /// <summary>The three nodes that all test classes share. A test that injects faults starts its own.</summary>
@@ -40,9 +40,10 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Creates a client that contacts only the given endpoint, and does not retry.</summary>
-    public static AmazonDynamoDBClient Connect(string url, string keyId = "test", string secret = "test") => new(
+    public static AmazonDynamoDBClient Connect(
+        string url, string keyId = "test", string secret = "test", string region = "us-east-1") => new(
         new BasicAWSCredentials(keyId, secret),
-        new AmazonDynamoDBConfig { ServiceURL = url, AuthenticationRegion = "us-east-1", MaxErrorRetry = 0 });
+        new AmazonDynamoDBConfig { ServiceURL = url, AuthenticationRegion = region, MaxErrorRetry = 0 });
 
     /// <summary>Returns a table name that no other test uses.</summary>
     public static string NewTableName() => $"table-{Interlocked.Increment(ref _tables)}";
