@@ -170,7 +170,13 @@ internal sealed class BenchCommand : RootCommand
         HelpName = "N",
     };
 
-    private readonly Option<string?> _node = new("--node-program") { Hidden = true }, _load = new("--load-program") { Hidden = true };
+    private readonly Option<FileInfo> _node = new Option<FileInfo>("--node-program")
+    {
+        Description = "The Dynamo.Node.dll to measure, such as that of a precompiled archive. Default: this build's.",
+        HelpName = "FILE",
+    }.AcceptExistingOnly();
+
+    private readonly Option<string?> _load = new("--load-program") { Hidden = true };
     private readonly Option<string?> _tool = new("--tool-program") { Hidden = true };
 
     public BenchCommand()
@@ -276,7 +282,7 @@ internal sealed class BenchCommand : RootCommand
             string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{Environment.ProcessId}"));
         var env = new BenchEnvironment
         {
-            Programs = new Programs(node, load, tool),
+            Programs = new Programs(node.FullName, load, tool),
             Data = Path.Combine(folder, "data"),
             Logs = Directory.CreateDirectory(Path.Combine(folder, "logs")).FullName,
             Seconds = seconds,

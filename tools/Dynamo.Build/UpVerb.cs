@@ -8,7 +8,7 @@ internal static class UpVerb
     public static int Run(string[] args)
     {
         const string Tool = "src/Dynamo.Cli/Dynamo.Cli.csproj";
-        return args.Any(static a => a is "--embedded" or "--node-program")
+        return args.Contains("--embedded")
             ? ProgramLauncher.Start(Tool, ["up", .. args])
             : ProgramLauncher.Start(Tool, ["up", .. args], ("--node-program", "src/Dynamo.Node/Dynamo.Node.csproj"));
     }
