@@ -144,11 +144,15 @@ public class MembershipCodecTests(ITestOutputHelper output)
             for (var i = 0; i < 100; i++)
             {
                 var bytes = i < 10 ? Any.Bytes(random, random.Below(200)) : Mutation.Of(random, valid);
-                var before = GC.GetAllocatedBytesForCurrentThread();
+                var limit = 20_000 + (100 * bytes.Length);
+                var allocated = Allocations.Measure(limit, () =>
+                {
+                    var measured = new WireReader(bytes);
+                    MembershipHistory.Read(ref measured);
+                });
+                Assert.True(allocated < limit, $"{bytes.Length} bytes made {allocated}");
                 var reader = new WireReader(bytes);
                 var damaged = MembershipHistory.Read(ref reader);
-                var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-                Assert.True(allocated < 20_000 + (100 * bytes.Length), $"{bytes.Length} bytes made {allocated}");
                 Assert.Equal(damaged is null, reader.Failed);
                 if (damaged is null) rejected++;
                 else read++;

@@ -172,12 +172,10 @@ public class WireFuzzTests(ITestOutputHelper output)
     // A frame that decodes must also round-trip, so that no partially decoded message gets through.
     private void ReadFrame(byte[] bytes)
     {
-        var before = GC.GetAllocatedBytesForCurrentThread();
+        var limit = 20_000 + (100 * bytes.Length);
+        var allocated = Allocations.Measure(limit, () => WireCodec.TryReadFrame(bytes, out _, out _, out _));
+        Assert.True(allocated < limit, $"{bytes.Length} bytes made {allocated}: {Convert.ToHexString(bytes)}");
         var read = WireCodec.TryReadFrame(bytes, out var from, out var messages, out var error);
-        var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        Assert.True(
-            allocated < 20_000 + (100 * bytes.Length),
-            $"{bytes.Length} bytes made {allocated}: {Convert.ToHexString(bytes)}");
         Count(read, error);
         if (!read) return;
         var writer = new WireWriter();

@@ -64,10 +64,9 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
         result = "";
         try
         {
-            result = Measured(input, out var allocated);
-            if (target.MaxAllocatedBytes(input.Length) is not { } max || allocated <= max) return true;
-            // Measure again to exclude one-time allocations such as static initialization.
-            result = Measured(input, out allocated);
+            var (last, max) = ("", target.MaxAllocatedBytes(input.Length) ?? long.MaxValue);
+            var allocated = Allocations.Measure(max, () => last = target.Try(input));
+            result = last;
             if (allocated <= max) return true;
             Failure = Describe(input, $"{input.Length} bytes made it allocate {allocated}.");
         }
@@ -77,14 +76,6 @@ public sealed class FuzzRun(FuzzTarget target, ulong seed)
         }
 
         return false;
-    }
-
-    private string Measured(byte[] input, out long allocated)
-    {
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        var result = target.Try(input);
-        allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        return result;
     }
 
     private string Describe(byte[] input, string result) =>
