@@ -6,7 +6,7 @@ namespace Dynamo.Packages.Tests;
 /// <summary>A release that is built from Git history on first use, and kept in <c>artifacts/releases</c>.</summary>
 internal sealed class Release
 {
-    public static readonly Release First = new("d0c5893", "src/Dynamo.Node"), Latest = new("06d1a93", "Packages.slnf");
+    public static readonly Release First = new("d0c5893", "src/Dynamo.Node"), Latest = new("2797bd8", "Packages.slnf");
 
     private readonly Lazy<Task<string>> _directory;
 

@@ -16,7 +16,7 @@ namespace Dynamo.Core;
 internal readonly record struct FormatLevel(int Supported, int Active, bool WantsReply, uint HistoryFingerprint)
 {
     /// <summary>The highest level that this release supports.</summary>
-    public const int Newest = 10;
+    public const int Newest = 11;
 
     /// <summary>Returns a 31-bit fingerprint of a membership history.</summary>
     public static uint FingerprintOf(MembershipHistory history) => (uint)(history.Digest >> 33);
