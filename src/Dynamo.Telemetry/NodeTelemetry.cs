@@ -53,6 +53,7 @@ public sealed class NodeTelemetry : IDisposable
         _dynamoDbCalls = new DynamoDbCalls(options.Time);
         Tables = new TableDirectory(options.Time, _dynamoDbCalls);
         Audit = new AuditLog(Node, options.Time, Say);
+        Health = new HealthRegistry(Node);
         Top = new TopRecorder(Node, options.Time);
         TopCollector = new TopCollector(self, Top, (to, message) => SendToPeer(to, message));
         store.Watch((took, writes) => NodeMeter.RecordCommit(this, took, writes));
@@ -95,6 +96,8 @@ public sealed class NodeTelemetry : IDisposable
 
     internal AuditLog Audit { get; }
 
+    internal HealthRegistry Health { get; }
+
     internal TopRecorder Top { get; }
 
     internal TopCollector TopCollector { get; }
@@ -121,6 +124,12 @@ public sealed class NodeTelemetry : IDisposable
         if (observation is Observation.TransferProgress progress)
         {
             lock (_lock) _transfers.Add(progress);
+            return;
+        }
+
+        if (observation is Observation.HealthReported health)
+        {
+            Report(health);
             return;
         }
 
@@ -258,6 +267,8 @@ public sealed class NodeTelemetry : IDisposable
         NodeMeter.Remove(this);
         _traces.Dispose();
     }
+
+    private void Report(Observation.HealthReported health) => Health.Register(health.Component, () => health.Findings);
 
     private ImmutableArray<RequestTimes> ReadRequestTimes()
     {

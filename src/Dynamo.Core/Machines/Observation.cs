@@ -2,11 +2,14 @@ namespace Dynamo.Core;
 
 /// <summary>An event in a state machine, reported for metrics, logs and traces.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record Observation
+public abstract partial record Observation
 {
     private Observation()
     {
     }
+
+    /// <summary>The current findings of a component, which replace its earlier ones.</summary>
+    internal sealed record HealthReported(string Component, IReadOnlyList<HealthFinding> Findings) : Observation;
 
     /// <summary>A request ended <paramref name="Took"/> after its arrival. Emitted before the response.</summary>
     public sealed record RequestEnded(string Operation, Outcome Outcome, TimeSpan Took) : Observation
